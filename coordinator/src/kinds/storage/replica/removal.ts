@@ -1,12 +1,13 @@
 /**
- * The guard for removing a replica from a volume that stays. Moves, cancellations, healing and
- * `volume replica remove` all pass it. It keeps the last up-to-date replica, a replica that may
- * still be written, and a healthy replica while an offline one stays.
+ * The guard for removing a replica from a volume that stays. Moves, cancellations, rollbacks,
+ * healing and `volume replica remove` all pass it. It keeps the last up-to-date replica, a replica
+ * that may still be written, and a healthy replica while an offline one stays.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   hasSnapshotCopy,
+  isClearingForRollback,
   isDiskful,
   isMovingOffline,
   type Replica,
@@ -44,6 +45,11 @@ export function whyNotRemovable(
   { isNew = false }: RemovalOptions = {},
 ): RemovalObstacle | undefined {
   const { node } = replica
+  // The present content is being discarded, so only the snapshot counts.
+  if (isClearingForRollback(volume))
+    return holdsLastSnapshot(state, volume, replica)
+      ? { problem: `no online replica has snapshot "${sourceOf(volume)}"` }
+      : undefined
   if (isOnline(state, node) && isUsedOn(volume, node))
     return { problem: 'it is in use there', remedy: 'detach it first' }
   // Fewer than three voters turn quorum off.
@@ -124,6 +130,26 @@ export function waitForAgent(state: StateView, volume: Volume, node: string): Wa
   if (witness === undefined) return undefined
   const reason = `the agent on ${node}, which is unreachable although ${witness} still replicates with the node`
   return { reason, node, remedy: `start the agent on ${node}, or power the node off` }
+}
+
+/** Whether a rollback would be left without an online replica whose pool has the snapshot. */
+export function holdsLastSnapshot(state: StateView, volume: Volume, replica: Replica): boolean {
+  const others = otherSnapshotHolders(state, volume, replica.node)
+  return isDiskful(replica) && !others.some(({ node }) => isOnline(state, node))
+}
+
+/** The replicas on other nodes from which a rollback can recreate the volume. */
+export function otherSnapshotHolders(
+  state: StateView,
+  volume: Volume,
+  node: string,
+): readonly Replica[] {
+  const snapshot = state.snapshots.get(sourceOf(volume))
+  const members = isClearingForRollback(volume) ? volume.status.replicas : dataReplicas(volume)
+  return members.filter(
+    (one) =>
+      one.node !== node && !one.staleContentUid && snapshot && hasSnapshotCopy(snapshot, one),
+  )
 }
 
 /** Before the first sync, the snapshot that a volume starts from has all of its data. */

@@ -7,6 +7,7 @@ import {
   isDiskful,
   phaseOfVolume,
   type Replica,
+  sourceOf,
   subjectName,
   type Volume,
   type VolumeSpec,
@@ -42,6 +43,12 @@ export function volumeSubject({ meta }: Volume): string {
 /** An operation's claim on a volume. */
 export function volumeClaim(volume: Volume, activity: Activity, description: string): Claim {
   return { subject: volumeSubject(volume), activity, description }
+}
+
+/** The claim of a clone, restore or rollback on the snapshot that it creates replicas from. */
+export function sourceSnapshotClaim(volume: Volume): Claim {
+  const description = `it is being restored to volume "${volume.meta.name}"`
+  return { subject: `snapshot/${sourceOf(volume)}`, activity: 'reading', description }
 }
 
 /** Raises FAILED_PRECONDITION if the volume is being deleted, or a claim refuses the intent. */

@@ -38,11 +38,19 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
 import { withSnapshotHoldersFirst } from '../replica/allocation.ts'
 import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
-import { retireReplica, waitForAgent, waitToRetire } from '../replica/removal.ts'
+import {
+  holdsLastSnapshot,
+  otherSnapshotHolders,
+  retireReplica,
+  waitForAgent,
+  waitToRetire,
+  whyNotRemovable,
+} from '../replica/removal.ts'
 import {
   findReplica,
   putVolume,
   requireAvailable,
+  sourceSnapshotClaim,
   touchNodes,
   VOLUME_OPERATION_SUBJECT,
   volumeClaim,
@@ -95,9 +103,10 @@ export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
   claims(volume) {
     const description = `it is rolling back to snapshot "${sourceOf(volume)}"`
     const claim = volumeClaim(volume, 'rolling-back', description)
+    const claims = [claim, sourceSnapshotClaim(volume)]
     return isClearingForRollback(volume)
-      ? [claim, { ...claim, activity: 'excluding-guests' }]
-      : [claim]
+      ? [...claims, { ...claim, activity: 'excluding-guests' }]
+      : claims
   },
   waitingFor: (state, volume) =>
     isClearingForRollback(volume)
@@ -117,8 +126,8 @@ function onLossWhileEmptying(
   { cause, node }: NodeLoss,
 ): Reaction<Volume> {
   if (cause === 'deleted') return { action: 'continue', record: volume }
-  const wait = waitForSnapshot(draft.state, volume, node)
-  if (wait) return { action: 'wait', wait }
+  if (whyNotRemovable(draft.state, volume, findReplica(volume, node)!))
+    return { action: 'wait', wait: snapshotWait(draft.state, volume, node) }
   draft.event(
     'Warning',
     'ReplicaRemoved',
@@ -148,18 +157,16 @@ function onLossWhileMaking(
   }
   if (isDispensable && !waitToRetire(state, volume, lost))
     return { action: 'continue', record: retireReplica(draft, volume, lost) }
-  const wait = waitForAgent(state, volume, node) ?? waitForSnapshot(state, volume, node)
+  const wait =
+    waitForAgent(state, volume, node) ??
+    (holdsLastSnapshot(state, volume, lost) && snapshotWait(state, volume, node))
   // The others may have been syncing from the lost node, so they start over from the snapshot.
   return wait
     ? { action: 'wait', wait }
     : { action: 'continue', record: startEmptying(draft, volume) }
 }
 
-/** A rollback needs one online replica whose pool has the snapshot. */
-function waitForSnapshot(state: StateView, volume: Volume, node: string): Wait | undefined {
-  if (findReplica(volume, node)?.role !== 'Diskful') return undefined
-  if (otherSnapshotHolders(state, volume, node).some((one) => isOnline(state, one.node)))
-    return undefined
+function snapshotWait(state: StateView, volume: Volume, node: string): Wait {
   const name = sourceOf(volume)
   const wait = offlineWait(node, `is needed because no online replica has snapshot "${name}"`)
   const copies = state.snapshots.get(name)?.status.replicas ?? []
@@ -168,15 +175,6 @@ function waitForSnapshot(state: StateView, volume: Volume, node: string): Wait |
     ...wait,
     remedy: `bring ${node} back, or restore the snapshot to a new volume with keelson snapshot restore`,
   }
-}
-
-function otherSnapshotHolders(state: StateView, volume: Volume, node: string): readonly Replica[] {
-  const snapshot = state.snapshots.get(sourceOf(volume))
-  const members = isClearingForRollback(volume) ? volume.status.replicas : dataReplicas(volume)
-  return members.filter(
-    (one) =>
-      one.node !== node && !one.staleContentUid && snapshot && hasSnapshotCopy(snapshot, one),
-  )
 }
 
 /** Tells all nodes to delete the current content. Replicas that were leaving are not recreated. */

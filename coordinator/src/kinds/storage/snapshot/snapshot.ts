@@ -31,7 +31,6 @@ import { requirePoolCapacity } from '../replica/allocation.ts'
 import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/newer-data.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
-import { restoreInProgress } from '../replica/snapshot-copies.ts'
 import { requireAvailable } from '../replica/volume-record.ts'
 import { abortSnapshot, writerNodes } from './consistency-group.ts'
 
@@ -246,12 +245,6 @@ export function decideDeleteSnapshot(
 export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
   const { name } = snapshot.meta
   requireNoConflict(state, `snapshot/${name}`, 'delete', 'cannot be deleted')
-  const reader = restoreInProgress(state, snapshot)
-  if (reader)
-    refuseOccupied(
-      `snapshot "${name}" is being restored to volume "${reader}"`,
-      'wait for the restore, or cancel its operation',
-    )
 }
 
 /** One of several that are being taken cannot go alone. */

@@ -53,6 +53,7 @@ import {
   completeVolumeSpec,
   findReplica,
   putVolume,
+  sourceSnapshotClaim,
   VOLUME_OPERATION_SUBJECT,
   volumeClaim,
 } from '../replica/volume-record.ts'
@@ -156,9 +157,10 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
   claims(volume) {
     const own = volumeClaim(volume, 'populating', 'it is still being created')
     const { image } = volume.spec
-    if (image === undefined) return [own]
+    if (image === undefined) return [own, sourceSnapshotClaim(volume)]
     return [
       own,
+      sourceSnapshotClaim(volume),
       {
         subject: `image/${image}`,
         activity: 'reading',
@@ -212,6 +214,7 @@ export const snapshotRestore: OperationType<Volume, 'Copying'> = {
       'populating',
       `it is still being restored from ${volume.spec.sourceSnapshot}`,
     ),
+    sourceSnapshotClaim(volume),
   ],
   waitingFor: replicaWaits,
   onNodeLost: { Copying: continueWithoutNode },
