@@ -1,7 +1,7 @@
 /** The answer to whether the cluster survives the loss of a node. */
 import type { FailureTolerance } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { BOOT_ID, locateControlPlane } from '../../coordinator/src/api/index.ts'
+import { locateControlPlane, readBootId } from '../../coordinator/src/api/index.ts'
 import {
   type ControlPlane,
   controlPlaneBlockers,
@@ -81,11 +81,11 @@ it.each([
 it('locates the control plane by boot ID, address and host name', async () => {
   await using cluster = await startCluster()
   const { admission, pipeline } = cluster.term()
-  const hello = { ...helloOf('n0'), bootId: BOOT_ID }
+  const hello = { ...helloOf('n0'), bootId: readBootId() }
   await pipeline.submit(admission.plain('RecordHello', 'test', { hello, address: '192.0.2.10' }))
   expect(locateControlPlane(cluster.state, {}).coordinators).toMatchObject([{ server: 'n0' }])
   const { voters } = locateControlPlane(cluster.state, {
-    registered: [{ address: 'pod-0:7443', bootId: BOOT_ID, version: '', recordForm: 1 }],
+    registered: [{ address: 'pod-0:7443', bootId: readBootId(), version: '', recordForm: 1 }],
     voters: ['pod-0', '192.0.2.10', 'localhost', 'n1.example.com', 'witness'].map((host) => ({
       endpoint: host,
       hosts: [host],

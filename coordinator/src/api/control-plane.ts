@@ -1,18 +1,13 @@
 /** Finds the nodes that coordinators and etcd members run on, and missing coordinators. */
 import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
-import type { CoordinatorMember, Node, StoreMember } from '@keelson/shared/model'
+import { type CoordinatorMember, hostOf, type Node, type StoreMember } from '@keelson/shared/model'
 import type { ControlPlane, ControlPlaneMember } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import type { StoreStatus } from '../store/index.ts'
 import type { Term } from './term.ts'
 
 const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
-/** The boot ID of this server; empty if unknown. */
-export const BOOT_ID: string = existsSync(BOOT_ID_PATH)
-  ? readFileSync(BOOT_ID_PATH, 'utf8').trim()
-  : ''
-
 const LOOPBACK = /^(localhost|::1|127\.[\d.]+)$/
 
 /** The control plane, with the lists that the cluster status shows. */
@@ -33,11 +28,13 @@ export function locateControlPlane(
   status: Pick<StoreStatus, 'coordinators' | 'members' | 'registered' | 'voters'>,
 ): LocatedControlPlane {
   const { coordinators: live = [], members = [], registered = [], voters = [] } = status
-  const localNode = nodeWithBootId(state, BOOT_ID)
+  const localNode = nodeWithBootId(state, readBootId())
   function locate(coordinator: CoordinatorMember): CoordinatorMember {
     const record = registered.find(({ address }) => address === coordinator.address)
     const node =
-      record?.node ?? nodeWithBootId(state, record?.bootId) ?? nodeAt(state, [hostOf(coordinator)])
+      record?.node ??
+      nodeWithBootId(state, record?.bootId) ??
+      nodeAt(state, [hostOf(coordinator.address)])
     return { ...coordinator, ...(node && { node }) }
   }
   const running = live.map(locate)
@@ -48,13 +45,13 @@ export function locateControlPlane(
     )
   const all = [...running, ...missing]
   function nodeOf(hosts: readonly string[]): string | undefined {
-    const beside = all.find((one) => hosts.includes(hostOf(one)))?.node
+    const beside = all.find((one) => hosts.includes(hostOf(one.address)))?.node
     return beside ?? (hosts.every((host) => LOOPBACK.test(host)) ? localNode : nodeAt(state, hosts))
   }
   const coordinators = all.map(
     (one): ControlPlaneMember => ({
       address: one.address,
-      server: one.node ?? hostOf(one),
+      server: one.node ?? hostOf(one.address),
       isDown: missing.includes(one),
     }),
   )
@@ -75,8 +72,9 @@ export function locateControlPlane(
   }
 }
 
-function hostOf({ address }: CoordinatorMember): string {
-  return address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
+/** The boot ID of this server; empty if unknown. */
+export function readBootId(): string {
+  return existsSync(BOOT_ID_PATH) ? readFileSync(BOOT_ID_PATH, 'utf8').trim() : ''
 }
 
 function nodeWithBootId(state: StateView, bootId: string | undefined): string | undefined {

@@ -12,7 +12,7 @@ export {
   forwardingHeaders,
   withInterceptors,
 } from './audit/index.ts'
-export { BOOT_ID, type LocatedControlPlane, locateControlPlane } from './control-plane.ts'
+export { type LocatedControlPlane, locateControlPlane, readBootId } from './control-plane.ts'
 export type { Health } from './health.ts'
 export { serveApi } from './serve.ts'
 export type { CurrentTerm, Term } from './term.ts'

@@ -4,7 +4,7 @@
  */
 
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
-import { BOOT_ID } from '../api/index.ts'
+import { readBootId } from '../api/index.ts'
 import { RECORD_SCHEMAS } from '../state/index.ts'
 import type { CoordinatorDeps } from './dependencies.ts'
 import type { StoreOpener } from './store-opener.ts'
@@ -19,7 +19,7 @@ export function startRegistration(
 ): ReconcileLoop {
   const { node } = options
   const own = {
-    bootId: BOOT_ID,
+    bootId: readBootId(),
     version,
     recordForm: RECORD_SCHEMAS.newest,
     ...(node !== '' && { node }),

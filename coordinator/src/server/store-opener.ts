@@ -11,6 +11,7 @@ import {
   checkOneCluster,
   createEtcdClient,
   createSharedStore,
+  defragmentNext,
   openLmdbStore,
   type RegisteredCoordinator,
   register,
@@ -65,6 +66,13 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
     onWaiting(name) {
       leader = name
       log.info({ leader }, 'standing by')
+    },
+    onCompacted() {
+      if (!options.defragmentsEtcd) return
+      defragmentNext(client).then(
+        (endpoint) => endpoint && log.info({ endpoint }, 'defragmented an etcd member'),
+        (err) => log.warn({ err }, 'cannot defragment etcd'),
+      )
     },
     onTrouble: (err) => log.warn({ err }, 'etcd does not answer; trying again'),
     onUnwell: ({ endpoint, problem }) => log.warn({ endpoint, problem }, 'etcd is not well'),

@@ -5,6 +5,7 @@ export {
   checkOneCluster,
   createEtcdClient,
   createSharedStore,
+  defragmentNext,
   type EtcdOptions,
   findLeader,
   type OwnedStore,

@@ -47,6 +47,7 @@ export interface RunOptions {
   readonly servers: readonly string[]
   /** The node that this coordinator runs on; empty to detect it. */
   readonly node: string
+  readonly defragmentsEtcd?: boolean
   /** The leader's etcd lease; absent for the default. */
   readonly leaseMs?: number
   /** From this number of nodes, standby coordinators also accept agent sessions. */
@@ -94,6 +95,7 @@ Flags of run:
                       election (default: an embedded store in --data)
   --store-ca FILE     etcd CA certificate; add --store-cert FILE and --store-key FILE for mTLS
   --store-user NAME   etcd user, with --store-password-file FILE
+  --store-defragment  defragment etcd's members in turn when half of their file is unused
   --lease-seconds N   the leader's etcd lease, 2 to 300; longer suits slow servers but delays
                       failover (default 2, or KEELSON_LEASE_SECONDS)
   --spread-from N     from N nodes on, accept agent connections as a standby too (default 1000)
@@ -181,6 +183,7 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
       logPretty: values['log-pretty'],
       checked: values.check,
       ...leaseOptions(values['lease-seconds'] ?? env.KEELSON_LEASE_SECONDS),
+      ...(values['store-defragment'] && { defragmentsEtcd: true }),
       ...consoleOptions(values),
       ...etcdOptions(values),
     },
@@ -232,6 +235,7 @@ function parse(args: readonly string[]) {
       store: { type: 'string' },
       'store-ca': { type: 'string' },
       'store-cert': { type: 'string' },
+      'store-defragment': { type: 'boolean' },
       'store-key': { type: 'string' },
       'store-user': { type: 'string' },
       'store-password-file': { type: 'string' },

@@ -12,8 +12,9 @@ import {
   transportLimits,
   type UnaryMethod,
 } from '@keelson/shared/grpc'
+import { hostOf } from '@keelson/shared/model'
 import { createTlsCredentials, readSecret, type TlsFiles } from './credentials.ts'
-import { readQuota } from './quota.ts'
+import { type EndpointFacts, readEndpointFacts } from './endpoint-facts.ts'
 
 /** The endpoints and credentials of an etcd cluster. */
 export interface EtcdOptions {
@@ -51,8 +52,15 @@ export interface EtcdClient {
     request: Req,
     timeoutMs?: number,
   ): Promise<readonly { readonly endpoint: string; readonly answer: Res | KeelsonError }[]>
-  /** The database size quota of an endpoint's member, if it reports one; refreshed periodically. */
-  quotaOf(endpoint: string): Promise<number | undefined>
+  /** A call to one of the endpoints. */
+  callAt<Req, Res>(
+    endpoint: string,
+    method: UnaryMethod<Req, Res>,
+    request: Req,
+    timeoutMs: number,
+  ): Promise<Res>
+  /** The quota and certificate of an endpoint's member; refreshed periodically. */
+  factsOf(endpoint: string): Promise<EndpointFacts>
   close(): void
 }
 
@@ -64,10 +72,9 @@ const TIMEOUT_MS = 2_500
 /** An unreachable member must not cost the leader its lease. */
 const CONNECT_TIMEOUT_MS = 1_000
 
-/** The quota changes only when a member restarts. */
-const QUOTA_MS = 600_000
+/** Quotas and certificates rarely change. */
+const FACTS_MS = 600_000
 const INSECURE = credentials.createInsecure()
-const hostOf = (address: string) => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
 
 /** Makes a client; it connects when first used. Raises INVALID_ARGUMENT for unreadable files. */
 export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient> {
@@ -88,7 +95,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
   }))
   const channel = channelOver(connections, { connectTimeoutMs: CONNECT_TIMEOUT_MS })
   const identity = createIdentity(channel, user)
-  const quotas = new Map<string, { at: number; bytes: Promise<number | undefined> }>()
+  const cache = new Map<string, { at: number; facts: Promise<EndpointFacts> }>()
   const asUser = async <T>(act: (metadata: Record<string, string>) => Promise<T>): Promise<T> => {
     await own?.refresh()
     try {
@@ -165,12 +172,17 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
         cancel()
       }
     },
-    quotaOf(endpoint) {
-      const known = quotas.get(endpoint)
-      if (known && Date.now() - known.at < QUOTA_MS) return known.bytes
-      const bytes = readQuota(endpoint, own?.current(), CONNECT_TIMEOUT_MS)
-      quotas.set(endpoint, { at: Date.now(), bytes })
-      return bytes
+    callAt(endpoint, method, request, timeoutMs) {
+      const chosen = connections.filter(({ address }) => address === endpoint)
+      const only = channelOver(chosen, { connectTimeoutMs: CONNECT_TIMEOUT_MS })
+      return asUser((metadata) => callUnary(only, method, request, { metadata, timeoutMs }))
+    },
+    factsOf(endpoint) {
+      const known = cache.get(endpoint)
+      if (known && Date.now() - known.at < FACTS_MS) return known.facts
+      const facts = readEndpointFacts(endpoint, own?.current(), CONNECT_TIMEOUT_MS)
+      cache.set(endpoint, { at: Date.now(), facts })
+      return facts
     },
     close: () => channel.close(),
   }

@@ -35,6 +35,8 @@ export type LeadingOptions<T = unknown> = ElectionOptions & {
   readonly checkRecords?: (get: Store['get']) => Promise<void>
   /** Called periodically for unhealthy etcd members. */
   readonly onUnwell?: (member: StoreMember) => void
+  /** Called on the leader after each periodic compaction. */
+  readonly onCompacted?: () => void
   /** Whether a store is opened, too, in which a restore was interrupted: to restore it again. */
   readonly restores?: boolean
 }
@@ -161,7 +163,7 @@ async function checkStore(client: EtcdClient, options: LeadingOptions): Promise<
 }
 
 /** Lets go of old changes, and looks at the members, now and then. What fails has to wait. */
-function keepShort(store: Store, { clock, onUnwell }: LeadingOptions): Timer {
+function keepShort(store: Store, { clock, onCompacted, onUnwell }: LeadingOptions): Timer {
   let timer: Timer
   const tell = async () => {
     const { members = [] } = await store.status()
@@ -169,7 +171,7 @@ function keepShort(store: Store, { clock, onUnwell }: LeadingOptions): Timer {
   }
   const wait = (revision: number) => {
     timer = clock.after(HISTORY_MS, () => {
-      store.compact(revision).catch(() => undefined)
+      store.compact(revision).then(onCompacted, () => undefined)
       tell().catch(() => undefined)
       wait(store.revision)
     })

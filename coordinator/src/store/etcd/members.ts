@@ -11,9 +11,11 @@ import {
 import { formatSize } from '@keelson/shared/model'
 import type { EtcdEndpoint, EtcdVoter, StoreStatus } from '../store.ts'
 import type { EtcdClient } from './client.ts'
+import type { EndpointFacts } from './endpoint-facts.ts'
 
 /** Share of the quota from which a database is reported. */
 const FULL = 0.8
+const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000
 const LOOKUP_MS = 500
 /** A slow endpoint must not slip through the check at the first start. */
 const FIRST_PROBE_MS = 10_000
@@ -69,7 +71,7 @@ export async function checkOneCluster(client: EtcdClient): Promise<void> {
   throw new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [
       "etcd ignores --initial-cluster once it has data, and Debian's package starts it on installation",
-      'to join the members: docs/how-to/cluster/high-availability.md#separate-etcd-clusters',
+      'to join the members: docs/how-to/cluster/external-etcd.md#separate-etcd-clusters',
     ],
   })
 }
@@ -153,7 +155,8 @@ async function describeEndpoint(
       sizeBytes: 0,
       problem: errorChain(status),
     }
-  const quotaBytes = Number(status.dbSizeQuota) || (await client.quotaOf(endpoint))
+  const facts = await client.factsOf(endpoint)
+  const quotaBytes = Number(status.dbSizeQuota) || facts.quotaBytes
   const learner = member?.isLearner ? ['is a learner and rejects writes: promote it'] : []
   return {
     endpoint,
@@ -162,7 +165,7 @@ async function describeEndpoint(
     leader: status.leader !== 0n && status.leader === status.header?.memberId,
     sizeBytes: Number(status.dbSize),
     ...(quotaBytes !== undefined && { quotaBytes }),
-    problem: [...learner, ...problemsOf(status, quotaBytes)].join('; '),
+    problem: [...learner, ...problemsOf(status, quotaBytes), ...expiryProblems(facts)].join('; '),
   }
 }
 
@@ -174,6 +177,14 @@ async function hostsOf(urls: readonly string[]): Promise<readonly string[]> {
   const lookups = Promise.all([...names].map((name) => lookup(name, { all: true }).catch(() => [])))
   const found = await Promise.race([lookups, delay(LOOKUP_MS, [], { ref: false })])
   return [...new Set([...names, ...found.flat().map(({ address }) => address)])]
+}
+
+/** A short-lived certificate is reported only in the last tenth of its life. */
+function expiryProblems({ validity }: EndpointFacts): string[] {
+  if (!validity) return []
+  const { notAfter, notBefore } = validity
+  const isDue = notAfter - Date.now() < Math.min(EXPIRY_WARNING_MS, (notAfter - notBefore) / 10)
+  return isDue ? [`its certificate expires at ${new Date(notAfter).toISOString()}`] : []
 }
 
 /** etcd lists its alarms, such as NOSPACE and CORRUPT, in `errors`. */
