@@ -58,6 +58,7 @@ function identityProblem(
 
 function dataProblem(server: InspectedServer, all: readonly InspectedServer[]): string | undefined {
   const { state } = server
+  if (state.isRecovering) return 'its recovery was interrupted; repeat keelson cluster recover'
   if (state.hasOtherEtcd)
     return 'etcd.service is running; if nothing uses it, run there: systemctl mask --now etcd'
   if (

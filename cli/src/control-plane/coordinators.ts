@@ -11,6 +11,7 @@ import {
 } from './layout.ts'
 import {
   type ControlPlaneServer,
+  canConnect,
   inParallel,
   installFiles,
   type Report,
@@ -65,6 +66,12 @@ export async function syncCoordinators(
     }
     await untilListening(session, server)
   }
+  const list = {
+    path: `${ETCD_CONFIG}/voters`,
+    content: `${voters.toSorted().join(' ')}\n`,
+    mode: '644',
+  }
+  await inParallel(servers, (server) => installFiles(server, [list]))
   const coordinators = servers.filter(({ role }) => role === 'coordinator')
   await inParallel(
     coordinators.filter(({ state }) => !state.isCoordinatorRunning),
@@ -86,7 +93,7 @@ export async function restartCoordinator(server: ControlPlaneServer): Promise<vo
 async function untilListening(session: Session, server: ControlPlaneServer): Promise<void> {
   await waitFor(session, `the coordinator on ${server.name}`, async () => {
     await requireNoCrashLoop(server, 'keelson-coordinator')
-    return runOn(server, `bash -c '</dev/tcp/${server.address}/${API_PORT}'`)
+    return canConnect(server, server.address, API_PORT)
   })
 }
 

@@ -19,7 +19,7 @@ export function readEtcdAuthority(server: ControlPlaneServer): Promise<string> {
 
 /** The certificates of these CAs, without their keys. */
 export function trustBundle(...authorityPems: readonly string[]): string {
-  return parseBundle(authorityPems.join('')).join('')
+  return [...new Set(parseBundle(authorityPems.join('')).map(String))].join('')
 }
 
 /** Gives a server everything that etcd needs to start. The settings come last and mark the end. */

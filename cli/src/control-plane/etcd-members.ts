@@ -3,8 +3,15 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { systemRng } from '@keelson/shared/runtime'
 import type { Session } from '../verb/index.ts'
 import type { InspectedServer } from './inspect.ts'
-import { ETCD_DATA, ETCD_PEER_PORT, ETCDCTL, etcdUrl } from './layout.ts'
-import { type ControlPlaneServer, inParallel, type Report, runOn, waitFor } from './server.ts'
+import { ETCD_DATA, ETCD_PEER_PORT, ETCD_PORT, ETCDCTL, etcdUrl } from './layout.ts'
+import {
+  type ControlPlaneServer,
+  canConnect,
+  inParallel,
+  type Report,
+  runOn,
+  waitFor,
+} from './server.ts'
 import { discardEtcdData, requireNoCrashLoop, serviceFailure } from './services.ts'
 
 /** An entry of etcd's member list. */
@@ -105,6 +112,17 @@ export function untilEtcdServes(
   })
 }
 
+/** Restarts a member once all others have a quorum, and waits for it. */
+export async function restartEtcd(
+  session: Session,
+  server: ControlPlaneServer,
+  all: readonly ControlPlaneServer[],
+): Promise<void> {
+  await inParallel(all, (one) => untilEtcdServes(session, one))
+  await startEtcd(server)
+  await untilEtcdServes(session, server)
+}
+
 /** Creates an etcd cluster of one member. */
 export async function bootstrapEtcd(session: Session, server: ControlPlaneServer): Promise<void> {
   await startEtcd(server, [
@@ -145,6 +163,13 @@ export async function joinEtcd(
   )
   try {
     await startLearner(session, server, `ETCD_INITIAL_CLUSTER=${peers.join()}`)
+    // Behind a firewall it could catch up over its own connections, but would be a useless voter.
+    for (const port of [ETCD_PEER_PORT, ETCD_PORT])
+      if (!(await canConnect(via, address, port)))
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          `${via.name} cannot reach ${name} on port ${port}`,
+        )
     await waitFor(session, `${name} to catch up with etcd`, async () => {
       await requireNoCrashLoop(server, 'keelson-etcd')
       return memberAt(await listMembers(via), address)?.name === name

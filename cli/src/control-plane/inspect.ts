@@ -1,7 +1,14 @@
 /** Reads what a server has of a control plane, without changing it. */
 import type { RemoteHost } from '@keelson/shared/exec'
 import { bundleFingerprints } from '@keelson/shared/pki'
-import { COORDINATOR_DATA, ETCD_CONFIG, ETCD_DATA, RELEASE_DIRECTORY } from './layout.ts'
+import {
+  COORDINATOR_DATA,
+  ETCD_CONFIG,
+  ETCD_DATA,
+  RECOVERY_MARK,
+  RELEASE_DIRECTORY,
+  UPGRADE_MARK,
+} from './layout.ts'
 import { type ControlPlaneServer, inParallel, naming } from './server.ts'
 
 /** What was found; texts are empty for what is absent. */
@@ -20,6 +27,12 @@ export interface ServerState {
   readonly isWitness: boolean
   readonly hasEtcdData: boolean
   readonly isEtcdRunning: boolean
+  /** Whether its package was upgraded after etcd started. */
+  readonly isEtcdOutdated: boolean
+  /** The addresses of etcd's voters at the last change. */
+  readonly knownVoters: readonly string[]
+  readonly isRecovering: boolean
+  readonly isUpgrading: boolean
   /** Whether Debian's own etcd.service runs. */
   readonly hasOtherEtcd: boolean
   /** The ID of the release that `current` links to. */
@@ -50,6 +63,10 @@ const SCRIPT = `
   [ ! -d ${ETCD_DATA}/member/wal ] || say data yes
   ! systemctl -q is-active keelson-etcd || say etcd yes
   ! systemctl -q is-active etcd || say other yes
+  say etcd-program "$(readlink /proc/$(systemctl show -P MainPID keelson-etcd)/exe)"
+  say voters "$(cat ${ETCD_CONFIG}/voters)"
+  [ ! -e ${RECOVERY_MARK} ] || say recovering yes
+  [ ! -e ${UPGRADE_MARK} ] || say upgrading yes
   say release "$(readlink ${RELEASE_DIRECTORY})"
   pid=$(systemctl show -P MainPID keelson-coordinator)
   say program "$(readlink /proc/$pid/exe)"
@@ -71,6 +88,10 @@ export async function inspectServer(host: RemoteHost): Promise<ServerState> {
     isWitness: text('role') === 'witness',
     hasEtcdData: values.has('data'),
     isEtcdRunning: values.has('etcd'),
+    isEtcdOutdated: text('etcd-program').endsWith('(deleted)'),
+    knownVoters: text('voters').split(' ').filter(Boolean),
+    isRecovering: values.has('recovering'),
+    isUpgrading: values.has('upgrading'),
     hasOtherEtcd: values.has('other'),
     release: text('release'),
     isCoordinatorRunning: text('program') !== '',

@@ -16,12 +16,16 @@ export const CONTROL_PLANE_PORTS: readonly number[] = [ETCD_PORT, ETCD_PEER_PORT
 export const RELEASES = '/opt/keelson-coordinator'
 /** The release in use, with the programs `keelson` and `keelson-coordinator`. */
 export const RELEASE_DIRECTORY = `${RELEASES}/current`
+/** Exists until an upgrade of this server has been verified or rolled back. */
+export const UPGRADE_MARK = `${RELEASES}/upgrading`
 /** The coordinator's data directory. */
 export const COORDINATOR_DATA = '/var/lib/keelson'
 /** systemd drop-ins of the coordinator. */
 export const COORDINATOR_DROP_INS = '/etc/systemd/system/keelson-coordinator.service.d'
 /** Certificates and generated settings. */
 export const ETCD_CONFIG = '/etc/keelson-etcd'
+/** Exists from the start of a recovery to its end. */
+export const RECOVERY_MARK = `${ETCD_CONFIG}/recovering`
 /** etcd's data directory. */
 export const ETCD_DATA = '/var/lib/keelson-etcd'
 /** Runs etcdctl with this server's endpoint and certificate. */

@@ -77,6 +77,16 @@ export function naming<T>(name: string, step: Promise<T>): Promise<T> {
   })
 }
 
+/** Whether a server can open a TCP connection to an IP address. */
+export async function canConnect(
+  server: ControlPlaneServer,
+  address: string,
+  port: number,
+): Promise<boolean> {
+  const script = `! timeout 10 bash -c '</dev/tcp/${address}/${port}' || echo open`
+  return (await runOn(server, script)) !== ''
+}
+
 /** Replaces the files that differ, in order, each atomically and durably. */
 export async function installFiles(
   server: ControlPlaneServer,

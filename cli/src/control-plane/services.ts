@@ -81,6 +81,11 @@ export async function serviceFailure(
   })
 }
 
+/** Stops the coordinator, also across reboots. */
+export async function disableCoordinator(server: ControlPlaneServer): Promise<void> {
+  await runOn(server, `${FUNCTIONS}\nstop keelson-coordinator\nsync -f ${UNITS}`)
+}
+
 /** Stops etcd on a server that is not a member, and moves its data aside. */
 export async function discardEtcdData(server: ControlPlaneServer): Promise<void> {
   await runOn(server, `${FUNCTIONS}\nstop keelson-etcd\nset_aside ${ETCD_DATA}`)

@@ -23,6 +23,8 @@ export const sshLoginFlags = {
 export interface SshLoginValues {
   readonly identityFile: string | undefined
   readonly hostKey: string | undefined
+  /** For commands that log in to several servers: fingerprints to accept besides the saved ones. */
+  readonly trustedKeys?: readonly string[]
 }
 
 /** Keys that ssh itself would try. */
@@ -51,6 +53,7 @@ export async function connectHost(
     signal: terminal.signal,
     async isTrusted(fingerprint) {
       shown = fingerprint
+      if (flags.trustedKeys?.includes(fingerprint)) return true
       if (expected === undefined) return confirm(terminal, ssh, fingerprint)
       if (fingerprint === expected) return true
       throw new KeelsonError(

@@ -25,25 +25,32 @@ export const backup = defineVerb({
       throw new KeelsonError('ALREADY_EXISTS', `${file} exists`, {
         details: ['use --force to overwrite the file'],
       })
-    const partial = `${path}.partial`
-    try {
-      const { sizeBytes, resourceVersion } = await receive(session, partial)
-      await rename(partial, path)
-      await syncDirectory(dirname(path))
-      const json = {
-        file: path,
-        sizeBytes: String(sizeBytes),
-        resourceVersion: String(resourceVersion),
-      }
-      const outcome = `written: ${exactSize(sizeBytes)}, revision ${resourceVersion}`
-      await session.print({ ...outcomeView(file, outcome, json), names: [`file/${path}`] })
-    } catch (error) {
-      await rm(partial, { force: true })
-      if (error instanceof KeelsonError) throw error
-      throw new KeelsonError('UNKNOWN', `cannot write ${file}`, { cause: error })
+    const { sizeBytes, resourceVersion } = await saveBackup(session, file)
+    const json = {
+      file: path,
+      sizeBytes: String(sizeBytes),
+      resourceVersion: String(resourceVersion),
     }
+    const outcome = `written: ${exactSize(sizeBytes)}, revision ${resourceVersion}`
+    await session.print({ ...outcomeView(file, outcome, json), names: [`file/${path}`] })
   },
 })
+
+/** Writes a backup of the cluster state. The file appears only when it is complete. */
+export async function saveBackup(session: Session, file: string): ReturnType<typeof receive> {
+  const path = resolve(session.terminal.directory, file)
+  const partial = `${path}.partial`
+  try {
+    const received = await receive(session, partial)
+    await rename(partial, path)
+    await syncDirectory(dirname(path))
+    return received
+  } catch (error) {
+    await rm(partial, { force: true })
+    if (error instanceof KeelsonError) throw error
+    throw new KeelsonError('UNKNOWN', `cannot write ${file}`, { cause: error })
+  }
+}
 
 /** Writes the stream to a new file and syncs it; a leftover of an earlier try is replaced. */
 async function receive(

@@ -1,11 +1,12 @@
 /**
- * `keelson cluster coordinator`: list the coordinators that share an etcd store, or forget one that
- * is permanently gone.
+ * `keelson cluster coordinator`: list the coordinators, or forget one that is permanently gone.
+ * The verbs that log in to the servers are in `lifecycle`.
  */
 import { ClusterServiceService, type ClusterStatus, CoordinatorMember } from '@keelson/shared/api'
 import { type Column, count, renderTable } from '../../output/index.ts'
 import { outcomeView, requireResponseField } from '../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, type VerbGroup } from '../../verb/index.ts'
+import { add, migrate, remove, replace, rotateEtcdCa } from './lifecycle/index.ts'
 
 interface Row extends CoordinatorMember {
   readonly role: 'leader' | 'standby' | 'down'
@@ -58,7 +59,7 @@ const list = defineVerb({
     })
     for (const { address } of cluster.missingCoordinators)
       session.progress.note(
-        `if it is permanently gone: keelson cluster coordinator forget ${address}`,
+        `if it is permanently gone: keelson cluster coordinator remove ${address}, or with your own etcd: keelson cluster coordinator forget ${address}`,
       )
   },
 })
@@ -87,6 +88,6 @@ const forget = defineVerb({
 /** The group. */
 export const coordinator: VerbGroup = {
   name: 'coordinator',
-  summary: 'list and forget coordinators',
-  verbs: [list, forget],
+  summary: 'list, add, replace and remove coordinators',
+  verbs: [list, add, replace, remove, forget, migrate, rotateEtcdCa],
 }

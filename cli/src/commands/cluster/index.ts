@@ -7,6 +7,7 @@ import { backup } from './backup.ts'
 import { ca } from './ca/index.ts'
 import { coordinator } from './coordinator.ts'
 import { joinToken } from './join-token/index.ts'
+import { recover, upgrade } from './lifecycle/index.ts'
 import { oidc } from './oidc.ts'
 import { replication } from './replication/index.ts'
 import { restore } from './restore.ts'
@@ -27,6 +28,8 @@ export const cluster: VerbGroup = {
     status,
     verify,
     coordinator,
+    upgrade,
+    recover,
     backup,
     restore,
     settings,

@@ -58,7 +58,8 @@ function namesOf(nodes: readonly Node[]): string[] {
   return nodes.map(({ meta }) => meta?.name ?? '')
 }
 
-async function nodesBy(session: Session, labelSelector: string): Promise<readonly Node[]> {
+/** The nodes that match a label selector; all for an empty one. */
+export async function nodesBy(session: Session, labelSelector: string): Promise<readonly Node[]> {
   const client = await session.client()
   const { items } = await listPages(
     (pageSize, pageToken) =>

@@ -1,7 +1,7 @@
 /** `keelson node upgrade`: upgrade node agents one at a time (rolling upgrade). */
 import { ClusterServiceService, type Node, NodePhase } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import type { RemoteHost } from '@keelson/shared/exec'
+import type { RemoteHost, SshAddress } from '@keelson/shared/exec'
 import { listView } from '../../resource/index.ts'
 import {
   AGENT_DIRECTORY,
@@ -53,7 +53,7 @@ export const upgrade = defineVerb({
     const agent = await findAgent(session, flags.agent)
     const upgraded: Node[] = []
     for (const name of names) {
-      const node = await upgradeOne(session, name, agent, flags)
+      const node = await upgradeAgent(session, name, agent, flags)
       if (node) upgraded.push(node)
     }
     const json = { nodes: upgraded.map(({ meta }) => ({ name: meta?.name })) }
@@ -93,16 +93,20 @@ export function stepsToUpgrade(
   return found.isCurrent ? [] : ['start']
 }
 
-/** Undefined when there was nothing to do. */
-async function upgradeOne(
+/** Upgrades one node, or rolls it back and raises ABORTED. Undefined if nothing was done. */
+export async function upgradeAgent(
   session: Session,
   name: string,
   agent: PackedAgent,
-  flags: SshLoginValues & { readonly dryRun: boolean },
+  flags: SshLoginValues & { readonly dryRun: boolean; readonly address?: SshAddress },
 ): Promise<Node | undefined> {
   const { progress, terminal } = session
   const client = await session.client()
-  const host = await connectHost(session, await addressOfNode(session, name), flags)
+  const host = await connectHost(
+    session,
+    flags.address ?? (await addressOfNode(session, name)),
+    flags,
+  )
   try {
     const found = await surveyHost(host, [], () => terminal.clock.now())
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})

@@ -1,0 +1,35 @@
+/** `keelson cluster coordinator rotate-etcd-ca`. */
+import { rotateEtcdAuthority, untilStatus } from '../../../control-plane/index.ts'
+import { defineVerb, type Verb } from '../../../verb/index.ts'
+import { approve, printOutcome, reporter } from './dialog.ts'
+import { discover, requireHealthyEtcd, requireManaged } from './discovery.ts'
+import { createLogins, loginFlags } from './logins.ts'
+
+/** The verb. */
+export const rotateEtcdCa: Verb = defineVerb({
+  name: 'rotate-etcd-ca',
+  summary: "replace etcd's CA and certificates over SSH",
+  description:
+    'Locks removed servers out of etcd. Each member restarts twice, one at a time; with fewer ' +
+    'than three members, the API pauses meanwhile. Repeat the command if it is interrupted.',
+  flags: loginFlags,
+  examples: ['cluster coordinator rotate-etcd-ca --dry-run', 'cluster coordinator rotate-etcd-ca'],
+  async run({ flags, session }) {
+    using logins = createLogins(session, flags)
+    const plane = await discover(session, logins)
+    const { healthy } = requireManaged(plane)
+    requireHealthyEtcd(plane)
+    const names = healthy.map(({ name }) => name).join(', ')
+    if (
+      !(await approve(
+        session,
+        [`Replace the etcd CA, and restart etcd on ${names} in turn.`],
+        flags,
+      ))
+    )
+      return
+    await rotateEtcdAuthority(session, healthy, reporter(session))
+    await untilStatus(session, 'a leader')
+    await printOutcome(session, 'ca/etcd', 'rotated')
+  },
+})

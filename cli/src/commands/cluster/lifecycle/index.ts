@@ -1,0 +1,6 @@
+/** The `cluster` commands that change the control plane's servers, or power the cluster off. */
+export { rotateEtcdCa } from './etcd-ca.ts'
+export { add, remove, replace } from './membership.ts'
+export { migrate } from './migrate.ts'
+export { recover } from './recover.ts'
+export { upgrade } from './upgrade.ts'

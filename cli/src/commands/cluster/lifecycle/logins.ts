@@ -1,0 +1,97 @@
+/** The SSH connections of one command: their addresses, their locks, and closing them. */
+import type { RemoteHost, SshAddress } from '@keelson/shared/exec'
+import { lockServer } from '../../../control-plane/index.ts'
+import { usageError } from '../../../errors/index.ts'
+import {
+  connectHost,
+  parseSshAddress,
+  readBootId,
+  readKnownHosts,
+  type SshLoginValues,
+  sshLoginFlags,
+  sshUrl,
+} from '../../../ssh/index.ts'
+import { mutationFlags, repeated, type Session, texts } from '../../../verb/index.ts'
+
+type Override = readonly [server: string, address: SshAddress]
+
+/** Flags of the commands that log in to several servers. */
+export const loginFlags = {
+  ssh: repeated(
+    'server=url',
+    'SSH address of a server, by node name or IP address; may be repeated',
+    parseOverride,
+  ),
+  identityFile: sshLoginFlags.identityFile,
+  hostKey: texts('fingerprint', 'SSH host key to trust besides the saved ones; may be repeated'),
+  ...mutationFlags,
+} as const
+
+/** Values of these flags. */
+export interface LoginValues {
+  readonly ssh: readonly Override[]
+  readonly identityFile: string | undefined
+  readonly hostKey: readonly string[]
+  readonly dryRun: boolean
+}
+
+/** Connections that stay open until the command ends. */
+export interface Logins extends Disposable {
+  readonly values: SshLoginValues
+  /** From --ssh, or as saved for this server, or else root at its own address. */
+  addressOf(name: string, address: string): Promise<SshAddress>
+  connect(address: SshAddress): Promise<RemoteHost>
+  /** Locks a server once, by whichever address it is reached. A dry run locks nothing. */
+  lock(host: RemoteHost, name: string): Promise<void>
+}
+
+function parseOverride(text: string): Override {
+  const [, server, url] = /^([^=]+)=(.+)$/.exec(text) ?? []
+  if (server && url) return [server, parseSshAddress(url)]
+  throw usageError(`"${text}" is not SERVER=URL, such as n1=ssh://admin@10.0.0.1`)
+}
+
+/** Connects to nothing yet. */
+export function createLogins(session: Session, flags: LoginValues): Logins {
+  const values = {
+    identityFile: flags.identityFile,
+    hostKey: undefined,
+    trustedKeys: flags.hostKey,
+  }
+  const hosts = new Map<string, RemoteHost>()
+  const failures = new Map<string, unknown>()
+  const lockedBootIds = new Set<string>()
+  return {
+    values,
+    async addressOf(name, address) {
+      const given = flags.ssh.find(([server]) => server === name || server === address)
+      if (given) return given[1]
+      const known = await readKnownHosts(session.terminal)
+      const saved =
+        known.find(({ node }) => node === name) ??
+        known.find(({ ssh }) => parseSshAddress(ssh).host === address)
+      return saved ? parseSshAddress(saved.ssh) : { user: 'root', host: address, port: 22 }
+    },
+    async connect(address) {
+      const url = sshUrl(address)
+      if (failures.has(url)) throw failures.get(url)
+      session.progress.show(`connecting to ${url}`)
+      try {
+        hosts.set(url, hosts.get(url) ?? (await connectHost(session, address, values)))
+      } catch (error) {
+        failures.set(url, error)
+        throw error
+      }
+      return hosts.get(url)!
+    },
+    async lock(host, name) {
+      if (flags.dryRun) return
+      const bootId = await readBootId(host)
+      if (!lockedBootIds.has(bootId)) await lockServer(host, name)
+      lockedBootIds.add(bootId)
+    },
+    [Symbol.dispose]() {
+      for (const host of hosts.values()) host.close()
+    },
+  }
+}

@@ -1,0 +1,106 @@
+import { describe, expect, it } from 'vitest'
+import { membershipProblems, serverProblems } from './checks.ts'
+import type { EtcdMember } from './etcd-members.ts'
+import { type InspectedServer, inspectServer, type ServerState } from './inspect.ts'
+import { whyNotRemove } from './removal.ts'
+import { releaseDropIn } from './upgrade.ts'
+
+const host = { run: async (): Promise<string> => '', close: (): void => undefined }
+const BLANK = await inspectServer(host)
+
+function blank(number: number, state: Partial<ServerState> = {}): InspectedServer {
+  return {
+    name: `n${number}`,
+    address: `10.0.0.${number}`,
+    host,
+    role: 'coordinator',
+    state: { ...BLANK, ...state },
+  }
+}
+
+function member(number: number, state: Partial<ServerState> = {}): InspectedServer {
+  return blank(number, {
+    clusterId: 'c1',
+    isManaged: true,
+    authorities: ['ca'],
+    memberName: `n${number}`,
+    memberAddress: `10.0.0.${number}`,
+    hasEtcdData: true,
+    isCoordinatorRunning: true,
+    ...state,
+  })
+}
+
+function voter(number: number): EtcdMember {
+  return { id: `${number}`, name: `n${number}`, address: `10.0.0.${number}`, isLearner: false }
+}
+
+describe('setting up', () => {
+  it.each<[string, InspectedServer[]]>([
+    ['different cluster', [member(1), member(2, { authorities: ['other'] })]],
+    ['no server has its etcd data', [member(1, { hasEtcdData: false }), blank(2)]],
+    ['set up by hand', [blank(1), blank(2, { clusterId: 'c2' })]],
+    ['etcd.service is running', [blank(1, { hasOtherEtcd: true })]],
+    ['must keep that name', [member(1, { memberAddress: '10.9.9.9' })]],
+    ['change its role', [member(1, { isWitness: true })]],
+    ['recovery was interrupted', [member(1, { isRecovering: true })]],
+    ['name or address of n1', [blank(1), { ...blank(2), name: 'n1' }]],
+    ['not a valid node name', [{ ...blank(1), name: 'n1; reboot' }]],
+  ])('refuses: %s', (text, servers) => {
+    expect(serverProblems(servers)).toMatchObject([{ text: expect.stringContaining(text) }])
+  })
+
+  it('accepts the leftovers of an interrupted run', () => {
+    const servers = [member(1), blank(2, { isManaged: true, authorities: ['earlier'] })]
+    expect(serverProblems(servers)).toEqual([])
+    expect(membershipProblems(servers, [voter(1), { ...voter(2), isLearner: true }])).toEqual([])
+  })
+
+  it('refuses a wiped voter, and growth without all voters', () => {
+    const voters = [1, 2].map(voter)
+    expect(membershipProblems([blank(1), member(2)], voters)[0]?.text).toContain('replace n1')
+    expect(membershipProblems([member(1), blank(3)], voters)[0]?.text).toContain('must take part')
+    expect(membershipProblems([member(1)], voters)).toEqual([])
+  })
+})
+
+describe('removing', () => {
+  it('is allowed exactly if a majority of the remaining voters is healthy', () => {
+    for (let size = 1; size <= 7; size++)
+      for (let up = Math.floor(size / 2) + 1; up <= size; up++) {
+        const numbers = Array.from({ length: size }, (_, index) => index + 1)
+        const etcd = {
+          members: numbers.map(voter),
+          healthy: numbers.slice(0, up).map((one) => member(one)),
+        }
+        const allowed = numbers.filter((one) => whyNotRemove(etcd, `10.0.0.${one}`) === undefined)
+        expect(allowed).toEqual(numbers.filter((one) => 2 * (one <= up ? up - 1 : up) > size - 1))
+      }
+  })
+
+  it('does not leave only a witness', () => {
+    const healthy = [member(1), member(2, { isCoordinatorRunning: false })]
+    expect(whyNotRemove({ members: [1, 2].map(voter), healthy }, '10.0.0.1')).toContain(
+      'no other coordinator',
+    )
+  })
+})
+
+describe('the drop-in for a hand-made unit', () => {
+  const unit =
+    '[Service]\r\nExecStart=/opt/keelson/keelson-coordinator run \\\r\n  --data /d $OPTIONS\r\n#ExecStart=/bin/false\r\n'
+
+  it('keeps the flags, also in a second upgrade', () => {
+    const dropIn = releaseDropIn(unit)
+    expect(dropIn).toContain(
+      '\nExecStart=/opt/keelson-coordinator/current/keelson-coordinator run --data /d $OPTIONS\n',
+    )
+    expect(releaseDropIn(unit + dropIn)).toBe(dropIn)
+  })
+
+  it('is not written for a wrapper', () => {
+    expect(
+      releaseDropIn(`${unit}ExecStart=\nExecStart=/usr/bin/podman run keelson-coordinator run\n`),
+    ).toBeUndefined()
+  })
+})

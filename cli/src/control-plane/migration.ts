@@ -1,0 +1,36 @@
+/** Moves a single coordinator from its embedded store to a new etcd on the same server. */
+import type { Session } from '../verb/index.ts'
+import { runOffline, syncCoordinators } from './coordinators.ts'
+import { createEtcdAuthority } from './etcd-config.ts'
+import { bootstrapEtcd, untilEtcdServes } from './etcd-members.ts'
+import { type InspectedServer, inspectServers } from './inspect.ts'
+import { disableCoordinator, discardEtcdData } from './services.ts'
+import { prepareServer, type SetUpOptions } from './set-up.ts'
+
+/**
+ * The copy ends by moving the embedded store aside. Until then that store holds the cluster, and a
+ * repeat starts over with an empty etcd.
+ */
+export async function migrateToEtcd(
+  session: Session,
+  server: InspectedServer,
+  options: SetUpOptions,
+): Promise<void> {
+  const { report } = options
+  if (server.state.hasEmbeddedStore) {
+    await discardEtcdData(server)
+    await prepareServer(session, server, await createEtcdAuthority(session.terminal.clock), options)
+    report(server.name, 'creating the etcd cluster')
+    await bootstrapEtcd(session, server)
+    report(server.name, 'copying the cluster state to etcd')
+    await disableCoordinator(server)
+    await runOffline(server, 'migrate')
+  }
+  const voters = (await untilEtcdServes(session, server)).filter(({ isLearner }) => !isLearner)
+  await syncCoordinators(
+    session,
+    await inspectServers([server]),
+    voters.map(({ address }) => address),
+    report,
+  )
+}

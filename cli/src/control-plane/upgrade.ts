@@ -1,0 +1,148 @@
+/** Switches one server to a new release, and back if its coordinator does not work. */
+import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import type { Session } from '../verb/index.ts'
+import { restartCoordinator } from './coordinators.ts'
+import { type InspectedServer, inspectServer } from './inspect.ts'
+import { COORDINATOR_DROP_INS, RELEASE_DIRECTORY, UPGRADE_MARK } from './layout.ts'
+import {
+  pruneReleases,
+  type Release,
+  releaseId,
+  selectPreviousRelease,
+  selectRelease,
+} from './release.ts'
+import { installFiles, type Report, runOn, waitFor } from './server.ts'
+import { installCoordinatorUnit, installEtcdUnits, requireNoCrashLoop } from './services.ts'
+import { orRetry, readStatus } from './status.ts'
+
+/** A server, and "host:port" of its coordinator in the cluster status. */
+export interface UpgradeTarget extends InspectedServer {
+  readonly apiAddress: string | undefined
+}
+
+const DROP_IN = `${COORDINATOR_DROP_INS}/release.conf`
+/** The previous process stays in the cluster status for up to 10 s. */
+const STABLE_MS = 12_000
+
+/** Whether the server runs this release. */
+export function runsRelease({ role, state }: InspectedServer, release: Release): boolean {
+  const id = releaseId(release)
+  return (
+    !state.isUpgrading &&
+    state.release === id &&
+    (role === 'witness' || state.runningRelease === id)
+  )
+}
+
+/**
+ * For a coordinator that was set up by hand: a drop-in with its own command line and the program of
+ * the current release. `unit` is the output of `systemctl cat`. Undefined for an unknown command.
+ */
+export function releaseDropIn(unit: string): string | undefined {
+  const lines = unit
+    .replace(/^\s*[#;].*$\n?/gm, '')
+    .replace(/\s*\\\r?\n\s*/g, ' ')
+    .split('\n')
+  const command = lines.findLast((line) => /^\s*ExecStart\s*=/.test(line))?.trim()
+  const flags = /^ExecStart\s*=\s*\S*keelson-coordinator( .*)$/.exec(command ?? '')?.[1]
+  if (flags === undefined) return undefined
+  return `# Written by "keelson cluster upgrade".
+[Service]
+ExecStart=
+ExecStart=${RELEASE_DIRECTORY}/keelson-coordinator${flags}
+`
+}
+
+/** The drop-in for a server that was set up by hand. Raises FAILED_PRECONDITION if none fits. */
+export async function readReleaseDropIn(server: InspectedServer): Promise<string> {
+  const dropIn = releaseDropIn(await runOn(server, 'systemctl cat keelson-coordinator || true'))
+  if (dropIn !== undefined) return dropIn
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `${server.name} has no keelson-coordinator.service that starts the coordinator directly`,
+    { details: ['upgrade the coordinators by hand, then run: keelson node upgrade --all'] },
+  )
+}
+
+/** The release must have been delivered. Raises ABORTED after a rollback. */
+export async function upgradeServer(
+  session: Session,
+  server: UpgradeTarget,
+  release: Release,
+  report: Report,
+): Promise<void> {
+  report(server.name, 'switching to the new release')
+  // The unverified release of an interrupted upgrade must not become the one to roll back to.
+  const unverified = await runOn(server, `cat ${UPGRADE_MARK} 2>/dev/null || true`)
+  if (unverified !== '' && unverified === server.state.release) await selectPreviousRelease(server)
+  await installFiles(server, [{ path: UPGRADE_MARK, content: releaseId(release), mode: '644' }])
+  await selectRelease(server, release)
+  try {
+    await installUnits(server)
+    await restartAndVerify(session, server, report)
+    const { runningRelease } = await inspectServer(server.host)
+    if (server.role === 'coordinator' && runningRelease !== releaseId(release))
+      throw new KeelsonError('ABORTED', `another systemd drop-in overrides ${DROP_IN}`)
+  } catch (error) {
+    if (session.terminal.signal.aborted) throw error
+    report(server.name, 'rolling back to the previous release')
+    const outcome = await rollBack(session, server, report).then(
+      () => 'and was rolled back',
+      (failure) => `and so did the rollback (${errorChain(failure)})`,
+    )
+    throw new KeelsonError('ABORTED', `the upgrade of ${server.name} failed, ${outcome}`, {
+      details: [
+        errorChain(error),
+        ...KeelsonError.from(error).details,
+        'the remaining servers were not upgraded',
+      ],
+    })
+  }
+  await runOn(server, `rm ${UPGRADE_MARK}`)
+  await pruneReleases(server)
+}
+
+async function installUnits(server: UpgradeTarget): Promise<void> {
+  if (server.state.isManaged) {
+    await installEtcdUnits(server)
+    if (server.role === 'coordinator') await installCoordinatorUnit(server)
+    return
+  }
+  await installFiles(server, [
+    { path: DROP_IN, content: await readReleaseDropIn(server), mode: '644' },
+  ])
+  await runOn(server, 'systemctl daemon-reload')
+}
+
+async function rollBack(session: Session, server: UpgradeTarget, report: Report): Promise<void> {
+  if (await selectPreviousRelease(server)) await installUnits(server)
+  else await runOn(server, `rm -f ${DROP_IN}; systemctl daemon-reload`)
+  await restartAndVerify(session, server, report)
+  await runOn(server, `rm ${UPGRADE_MARK}`)
+}
+
+async function restartAndVerify(
+  session: Session,
+  server: UpgradeTarget,
+  report: Report,
+): Promise<void> {
+  if (server.role === 'witness') return
+  await restartCoordinator(server)
+  report(server.name, 'checking the coordinator')
+  await untilStable(session, server)
+}
+
+/** Waits until one process has stayed up, has loaded the state, and the cluster has a leader. */
+async function untilStable(session: Session, server: UpgradeTarget): Promise<void> {
+  const { clock } = session.terminal
+  let seen = { pid: '', since: 0 }
+  await waitFor(session, `the coordinator on ${server.name}`, async () => {
+    await requireNoCrashLoop(server, 'keelson-coordinator')
+    const pid = (await runOn(server, 'systemctl show -P MainPID keelson-coordinator')).trim()
+    if (pid !== seen.pid || pid === '0') seen = { pid, since: clock.now() }
+    if (clock.now() - seen.since < STABLE_MS) return false
+    const { coordinators, leader } = await orRetry(readStatus(session))
+    const own = coordinators.find(({ address }) => address === server.apiAddress)
+    return leader === server.apiAddress || (own?.revision ?? 0n) > 0n
+  })
+}
