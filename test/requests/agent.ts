@@ -53,7 +53,7 @@ export interface TestAgentOptions {
   readonly reportsStored: boolean
   /** Major version of DRBD. */
   readonly drbd: 8 | 9
-  /** In addition to the usual ones. */
+  /** In addition to the usual ones. With "transfer", unreplicated volumes can move. */
   readonly capabilities: readonly string[]
 }
 
@@ -158,6 +158,7 @@ export function createTestAgent(
         cpuCount: 64,
         memoryBytes: 2 ** 37,
         takesDeltas: true,
+        ...(capabilities.includes('transfer') && { transferAddress: '198.18.0.1' }),
       })
       await session.receive({ type: 'hello', hello })
       await session.receive({ type: 'inventory', sections: [NICS] })

@@ -24,8 +24,9 @@ export interface BackupCluster extends TestCluster {
 export async function startBackupCluster(
   store = createBackupStore(),
   seed = 1,
+  capabilities: readonly string[] = [],
 ): Promise<BackupCluster> {
-  const cluster = await startCluster({ backupStore: store, seed })
+  const cluster = await startCluster({ backupStore: store, seed, capabilities })
   const run: Call = async (method, request, tenant) => {
     const answer = await cluster.call(method, request, tenant)
     await cluster.wait(3)

@@ -3,7 +3,7 @@
  * report, VMs that may not start, and unknown guests. They are not in the API.
  */
 
-import type { Node, VirtualMachine } from '@keelson/shared/model'
+import type { HostReservation, Node, VirtualMachine } from '@keelson/shared/model'
 import type { VmBinding, VmLayout } from '@keelson/shared/node-items'
 import { createSelection, createTally } from './selections.ts'
 import type { ReadonlyTable } from './table.ts'
@@ -39,6 +39,22 @@ export interface GuestCpu {
   }[]
 }
 
+/** Where the disks of a new clone have to move before it can be placed. */
+export interface Relocation {
+  readonly node: string
+  /** What it will reserve there. */
+  readonly reserved: HostReservation
+  readonly replicas: readonly {
+    readonly volume: string
+    readonly node: string
+    readonly pool: string
+  }[]
+  /** The operations of the moves so far. */
+  readonly moves: readonly string[]
+  /** Why a move could not start. */
+  readonly failure?: string
+}
+
 /** A VM as it is stored. */
 export interface VmRecord extends VirtualMachine {
   /**
@@ -55,6 +71,7 @@ export interface VmRecord extends VirtualMachine {
   readonly hardwareVersion?: number
   /** How often one of its volumes was rolled back. */
   readonly rollbacks?: number
+  readonly relocation?: Relocation
 }
 
 /** Nodes that may run VMs which the records do not show. */

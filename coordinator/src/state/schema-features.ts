@@ -2,6 +2,7 @@
  * Detects settings of existing resource types that an older coordinator would mishandle, and that
  * therefore need a newer schema version.
  */
+import { takesTraffic } from '@keelson/shared/copies'
 import type { RecordKind, RecordTypes } from './records.ts'
 
 /** By kind, names what a record has that an older coordinator would mishandle, if anything. */
@@ -64,6 +65,15 @@ export const NEW_IN_SCHEMA_19: NewFeatures = {
 
 /** Features that need schema version 20. */
 export const NEW_IN_SCHEMA_20: NewFeatures = {
+  virtualMachine({ meta, relocation, spec }) {
+    if (relocation) return 'clone on other nodes than its source'
+    if (!takesTraffic(meta.labels)) return 'VM that load balancers ignore'
+    const own = spec.disks.filter(
+      (one) => one.source.type === 'NewVolume' && one.bus !== 'Firmware',
+    )
+    return own.length > 8 ? 'VM with more than 8 new volumes' : undefined
+  },
+  volume: ({ spec }) => (spec.encrypted ? 'volume that requires encryption' : undefined),
   image: ({ spec }) => spec.catalog && 'catalog image',
   node: ({ spec }) => (spec.witness ? 'witness node' : undefined),
 }

@@ -30,7 +30,8 @@ export const restore = defineVerb({
   summary: 'restore a backup to a new volume or VM',
   description:
     'Nothing is overwritten. A VM that is restored under its original name gets its UUID and ' +
-    'addresses back; under another name it gets new ones. Missing overlay networks are created ' +
+    'addresses back; under another name it gets new ones, and no traffic from load ' +
+    'balancers. Missing overlay networks are created ' +
     'with their routers, security groups and load balancers. For disaster recovery, --all ' +
     'restores the newest backup of every VM and volume that does not exist.',
   args: { name: optionalArgument('name of the backup', 'backup') },

@@ -28,6 +28,7 @@ export const restore = defineVerb({
       ...copyRequestFields(flags),
       dryRun: flags.dryRun,
     })
+    if (response.warning) session.progress.warn(response.warning)
     if (flags.dryRun) {
       const json = RestoreSnapshotResponse.toJSON(response)
       const outcome = `would be created from snapshot/${name}`

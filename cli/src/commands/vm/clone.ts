@@ -11,11 +11,13 @@ import {
   optionalArgument,
   required,
   text,
+  texts,
   toggle,
   type Verb,
   waitFlags,
 } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
+import { copyFlags } from '../volume/index.ts'
 import { vmKind } from './kind.ts'
 import { waitForStart } from './wait.ts'
 
@@ -25,8 +27,8 @@ export const clone: Verb = defineVerb({
   summary: 'clone a VM or a VM snapshot',
   description:
     'The source can keep running. The clone gets copies of the writable disks, new MAC and IP ' +
-    'addresses and a new cloud-init instance ID. Labels are not copied, so security groups and ' +
-    'load balancers that select the source by label do not select the clone.',
+    'addresses and a new cloud-init instance ID. It is placed like a new VM. It stays in the ' +
+    "source's security groups, and joins a load balancer only if --label selects it.",
   args: { name: optionalArgument('name of the VM; optional with --snapshot', 'vm') },
   flags: {
     to: required(text('name', 'name of the new VM')),
@@ -34,12 +36,19 @@ export const clone: Verb = defineVerb({
       complete: 'vm-snapshot',
     }),
     start: toggle('start the clone (default: leave it stopped)'),
+    node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
+    class: copyFlags.class,
+    replicas: copyFlags.replicas,
     label: labels('labels of the new VM; may be repeated'),
     tenant: tenantFlag,
     ...mutationFlags,
     ...waitFlags,
   },
-  examples: ['vm clone web --to web-2 --start', 'vm clone --snapshot before-upgrade --to web-old'],
+  examples: [
+    'vm clone web --to web-2 --start',
+    'vm clone --snapshot before-upgrade --to web-old',
+    'vm clone template --to db --node n2 --class replicated',
+  ],
   async run({ args, flags, session }) {
     if (!args.name && !flags.snapshot)
       throw usageError('name a VM, or a VM snapshot with --snapshot')
@@ -52,9 +61,13 @@ export const clone: Verb = defineVerb({
       name: flags.to,
       labels: { ...flags.label },
       start: flags.start,
+      nodes: [...flags.node],
+      storageClass: flags.class,
+      replicas: flags.replicas,
       dryRun: flags.dryRun,
     })
     const name = vmKind.id(requireResponseField(response.virtualMachine, `VM "${flags.to}"`))
+    for (const note of response.notes) session.progress.note(`vm/${name}: ${note}`)
     if (flags.dryRun || !flags.wait) {
       const from = flags.snapshot ? `vm-snapshot/${flags.snapshot}` : `vm/${source}`
       const outcome = `${flags.dryRun ? 'would be' : 'is being'} cloned from ${from}`

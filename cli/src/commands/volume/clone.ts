@@ -30,6 +30,7 @@ export const clone = defineVerb({
       ...copyRequestFields(flags),
       dryRun: flags.dryRun,
     })
+    if (response.warning) session.progress.warn(response.warning)
     if (flags.dryRun || !flags.wait) {
       const outcome = flags.dryRun ? 'would be cloned from' : 'is being cloned from'
       const json = CloneVolumeResponse.toJSON(response)

@@ -62,6 +62,7 @@ export function describeVolume(
     ['Copy of', source && spec?.image === undefined ? `snapshot/${source}` : source],
     ...replicationFields(volume, nowMs),
     ...(spec?.deletionProtection ? [['Protection', 'deletion is refused'] as const] : []),
+    ...(spec?.encrypted ? [['Encryption', 'required'] as const] : []),
     ...lifeFields(meta, nowMs),
   ])
   describeConditions(to, status?.conditions ?? [], nowMs)

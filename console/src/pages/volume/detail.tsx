@@ -51,6 +51,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
           ['Placement', <PlacementLink key="place" kind="volume" name={meta.name} />],
           ...(spec.storageClass ? [['Class', spec.storageClass] as const] : []),
           ...(spec.deletionProtection ? [['Deletion protection', 'on'] as const] : []),
+          ...(spec.encrypted ? [['Encryption', 'required'] as const] : []),
           ...labelsOf(meta.labels),
         ]}
       />

@@ -56,6 +56,7 @@ export function snapshotHandlers(
       return {
         volume: presentCommitted(term, volumes, request.volume, committed),
         operation: committed.outcome.operation ?? '',
+        warning: committed.outcome.notes?.join('; ') || undefined,
       }
     },
 

@@ -71,7 +71,11 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
       const { actor, term } = authorizeMutation(current, context)
       const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
       const command = cloneVolumeCommand(term.admission, actor, { ...request, sizeBytes })
-      return { operation: operationOf(await term.pipeline.submit(command), request) }
+      const committed = await term.pipeline.submit(command)
+      return {
+        operation: operationOf(committed, request),
+        warning: committed.outcome.notes?.join('; ') || undefined,
+      }
     },
 
     async protectVolume(request, context) {

@@ -59,6 +59,7 @@ export const PLAIN_FIELDS: ReadonlySet<string> = new Set([
 
 const node = reserved("cannot choose nodes, or change an administrator's choice")
 const pool = reserved('cannot choose pools', 'name a storage class instead')
+const replicas = reserved('cannot choose the replica count', 'name a storage class instead')
 const segment = reserved('cannot choose segments or physical networks')
 const kubernetes = reserved('cannot act for the Kubernetes layer')
 
@@ -86,7 +87,7 @@ const STORAGE: FieldRules = {
   RestoreBackupRequest: {
     storageClass: see,
     pool,
-    replicas: reserved('cannot choose the replica count', 'name a storage class instead'),
+    replicas,
   },
   GetBackupTargetRequest: { name: see },
   GetStorageClassRequest: { name: see },
@@ -112,6 +113,7 @@ const VMS: FieldRules = {
   CreateVirtualMachineRequest: { kubernetes },
   UpdateVirtualMachineRequest: { kubernetes },
   ListVirtualMachinesRequest: { node },
+  CloneVirtualMachineRequest: { nodes: node, storageClass: see, replicas },
   VirtualMachineSpec: { priority },
   VirtualMachineDisk: { volume: diskVolume },
   VirtualMachineInterface: { macAddress },

@@ -61,6 +61,7 @@ export function rollbackAndCloneHandlers(
       return {
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         operation: operationOf(committed, request.dryRun),
+        notes: [...(committed.outcome.notes ?? [])],
       }
     },
   }

@@ -34,7 +34,7 @@ import { restrictToTenantNodes, volumeIsolation } from './tenant-rules.ts'
 /** A demand with the rules of its class where it leaves a choice. */
 export interface ResolvedVolumeDemand extends VolumeDemand {
   readonly poolSelector: string
-  readonly encrypted: boolean
+  readonly encryptionRequiredBy: 'class' | 'volume' | undefined
   /** Those of the class, its own, and those of enforced guarantees. */
   readonly replicaRules: readonly ReplicaRule[]
   /** Absent without a class, or where it leaves everything to the defaults. */
@@ -150,7 +150,7 @@ export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolume
     pool: demand.pool || rest.pool,
     poolKinds: demand.poolKinds.length > 0 ? demand.poolKinds : poolKinds,
     poolSelector,
-    encrypted: rest.encrypted ?? false,
+    encryptionRequiredBy: rest.encrypted ? 'class' : demand.encrypted ? 'volume' : undefined,
     replicaRules: [ofClass, ...demand.replicaRules, ...packedRules(demand), ...guaranteed],
     ...(replication && { replication }),
     ...(replication?.tieBreakerMode === 'Never' && { tieBreakerMode: 'Never' as const }),
@@ -212,11 +212,13 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
         return `pool kind is ${kind}, needs ${poolKinds.join(' or ')}`
       },
     })
-  if (wanted.encrypted)
+  if (wanted.encryptionRequiredBy)
     found.push({
       name: 'pool-encrypted',
       check: (row) =>
-        pools[row]!.pool.spec.encryption ? null : 'pool is not encrypted, which the class requires',
+        pools[row]!.pool.spec.encryption
+          ? null
+          : `pool is not encrypted, which the ${wanted.encryptionRequiredBy} requires`,
     })
   if (poolSelector !== '') {
     const selects = parseSelector(poolSelector)

@@ -28,6 +28,7 @@ export function demandOfVolume({
     rules: withNodes(spec.rules ?? NO_RULES, spec.nodes),
     replicaRules: spec.replicaRules ?? [],
     tieBreakerMode: spec.tieBreakerMode ?? 'Auto',
+    ...(spec.encrypted && { encrypted: true }),
     tenant: meta.tenant ?? '',
   }
 }

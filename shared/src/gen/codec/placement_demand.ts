@@ -100,6 +100,7 @@ export const volumeDemandCodec = to.record<pb.VolumeDemand, model.VolumeDemand>(
   replicaRules: to.list(replicaRuleCodec),
   tieBreakerMode: tieBreakerModeCodec,
   tenant: to.text,
+  encrypted: to.optional(to.bool),
 })
 
 export const networkReservationCodec = to.record<pb.NetworkReservation, model.NetworkReservation>({

@@ -24,6 +24,7 @@ export const volumeSpecCodec = to.record<pb.VolumeSpec, model.VolumeSpec>({
   tieBreakerMode: to.unless(0, tieBreakerModeCodec),
   image: to.optional(to.text),
   deletionProtection: to.optional(to.bool),
+  encrypted: to.optional(to.bool),
 })
 
 export const replicaCodec = to.record<pb.Replica, model.Replica>({

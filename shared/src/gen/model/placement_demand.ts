@@ -175,6 +175,8 @@ export interface VolumeDemand {
   readonly tieBreakerMode: TieBreakerMode
   /** Tenant that pays for it; empty for no tenant. */
   readonly tenant: string
+  /** Only encrypted pools. */
+  readonly encrypted?: boolean
 }
 
 /** Bandwidth reserved for one VM on a network's uplink. */

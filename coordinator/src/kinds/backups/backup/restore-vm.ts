@@ -2,6 +2,7 @@
  * Creates the stopped VM of a restore. Under its original name it replaces the source, and gets its
  * UUID and addresses back, so cloud-init does not run again. Under another name it is a copy.
  */
+import { type CopyMode, copyRule } from '@keelson/shared/copies'
 import {
   localName,
   type VirtualMachine,
@@ -12,19 +13,19 @@ import {
 import { maxPriorityOf, type StateView } from '../../../state/index.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
+import { copiedLabels, copiedVmLabels, copiedVmRecord, copiedVmSpec } from '../../copies/index.ts'
 import { assignableRanges, overlaps, parseIpAddress } from '../../networks/network/subnets.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { admitVmSpec } from '../../vms/vm/admit.ts'
 import { decideCreateVirtualMachine } from '../../vms/vm/create.ts'
-import { asExistingVolume } from '../../vms/vm/from-volumes.ts'
-import { withHardwareVersion } from '../../vms/vm/layout.ts'
+import { asExistingVolume, withoutEncrypted } from '../../vms/vm/from-volumes.ts'
 import {
   type RestoreContext,
   restoreNetworks,
   restoreRouting,
   type SavedVm,
 } from './networks/index.ts'
-import { restoredLabels, restoredRules, restoredVolumeSpec } from './restore-specs.ts'
+import { restoredRules, restoredVolumeSpec, restoreMode } from './restore-specs.ts'
 import { sourceOf } from './source.ts'
 
 /** Adds the VM, its empty volumes and its missing networks to the draft. */
@@ -33,47 +34,51 @@ export function createRestoredVm(
   saved: SavedVm,
   name: string,
 ): VirtualMachine {
-  const { backup, command, draft, tenant } = context
+  const { backup, command, draft, notes, tenant } = context
   const { sourceUid } = backup.status
-  const isReplacement = localName(name) === localName(saved.name)
-  const uid = isReplacement && isUnusedUid(draft.state, sourceUid) ? sourceUid : draft.stamp.uid
+  const mode = restoreMode(name, saved)
+  const keepsUid = copyRule('ObjectMeta', 'uid', mode) === 'keep'
+  const uid = keepsUid && isUnusedUid(draft.state, sourceUid) ? sourceUid : draft.stamp.uid
   const isRecovery = restoreNetworks(context, saved)
-  const disks = saved.spec.disks.map((disk, index) =>
-    newDisk(context, disk, index, name, isReplacement),
-  )
-  const { deletionProtection: _, priority, rules, ...unchanged } = saved.spec
+  const volumes = saved.spec.disks.map((disk, index) => newVolume(context, disk, index, name, mode))
+  const renewals = { runPolicy: 'Halted', nodes: [], volumes } as const
+  const copy = copiedVmSpec(mode, availableSpec(context, saved), renewals, notes)
+  const { disks } = copy
   const spec: VirtualMachineSpec = admitVmSpec(name, {
-    ...unchanged,
-    runPolicy: 'Halted',
-    priority: command.isTenant ? Math.min(priority, maxPriorityOf(draft.state, tenant)) : priority,
-    rules: restoredRules(context, rules),
-    disks: disks.map((disk, index) =>
-      saved.spec.disks[index]!.source.type === 'Volume' ? asExistingVolume(disk) : disk,
-    ),
-    interfaces: saved.spec.interfaces.map((one, index) =>
-      isReplacement
-        ? withFreeAddresses(context, { ...one, ...saved.addresses[index] })
-        : { ...one, macAddress: '', ipAddresses: [] },
-    ),
+    ...copy,
+    interfaces: copy.interfaces.map((one) => withFreeAddresses(context, one)),
   })
+  const source = { ...saved, uid: sourceUid }
   // All disks count as new, so that placement finds a node that can use them together.
   includeDecision(draft, (state) =>
     decideCreateVirtualMachine(state, {
       type: 'CreateVirtualMachine',
       stamp: { ...draft.stamp, uid },
       name,
-      labels: restoredLabels(context, saved),
+      labels: copiedVmLabels(draft.state, mode, source, command.labels, notes),
       tenant,
-      spec: { ...spec, disks },
+      spec,
       volumeUids: disks.map((disk) => derivedUid(draft.stamp.uid, `disk/${disk.name}`)),
     }),
   )
   const created = inSavedForm(draft.get('virtualMachine', name)!, saved.spec)
-  const vm = withHardwareVersion(created, saved.hardwareVersion)
+  const vm = copiedVmRecord(mode, saved, created)
   draft.put('virtualMachine', name, vm)
-  labelVolumes(context, vm)
-  restoreRouting(context, saved, isRecovery, isReplacement ? name : undefined)
+  labelVolumes(context, mode, vm)
+  restoreRouting(context, saved, isRecovery, mode === 'replace' ? name : undefined)
   return vm
+}
+
+/** The saved spec with the addresses that the VM had, as far as the cluster and caller allow it. */
+function availableSpec(context: RestoreContext, { addresses, spec }: SavedVm): VirtualMachineSpec {
+  const { command, draft, tenant } = context
+  const limit = command.isTenant ? maxPriorityOf(draft.state, tenant) : spec.priority
+  return {
+    ...spec,
+    priority: Math.min(spec.priority, limit),
+    rules: restoredRules(context, spec.rules),
+    interfaces: spec.interfaces.map((one, index) => ({ ...one, ...addresses[index] })),
+  }
 }
 
 /** A node that was offline during a forced deletion may still have the source. */
@@ -84,17 +89,17 @@ function isUnusedUid(state: StateView, uid: string): boolean {
   )
 }
 
-function newDisk(
+function newVolume(
   context: RestoreContext,
   disk: VirtualMachineDisk,
   index: number,
   vm: string,
-  isReplacement: boolean,
-): VirtualMachineDisk {
+  mode: CopyMode,
+): VirtualMachineDisk['source'] {
   const { draft, tenant } = context
   const unique = `${derivedUid(draft.stamp.uid, disk.name).slice(0, 8)}-${disk.name}`
   const candidates = [
-    ...(isReplacement ? [localName(volumeOf(disk))] : []),
+    ...(copyRule('ObjectMeta', 'name', mode) === 'keep' ? [localName(volumeOf(disk))] : []),
     `${localName(vm)}-${disk.name}`,
     `${localName(vm)}-${unique}`,
     `restored-${unique.slice(0, 8)}`,
@@ -104,8 +109,8 @@ function newDisk(
     .map((one) => idFor(draft.state, 'volume', tenant, one))
     .find((id) => !draft.get('volume', id))!
   const keep = disk.source.type === 'Volume' || disk.source.newVolume.keep
-  const newVolume = { name, keep, spec: restoredVolumeSpec(context, index) }
-  return { ...disk, source: { type: 'NewVolume', newVolume } }
+  const spec = restoredVolumeSpec(context, mode, index)
+  return { type: 'NewVolume', newVolume: { name, keep, spec } }
 }
 
 function withFreeAddresses(
@@ -129,7 +134,7 @@ function withFreeAddresses(
 /** Assigned addresses stay in the status only, and attached volumes outlive the VM as before. */
 function inSavedForm(vm: VirtualMachine, saved: VirtualMachineSpec): VirtualMachine {
   const disks = vm.spec.disks.map((disk, index) =>
-    saved.disks[index]!.source.type === 'Volume' ? asExistingVolume(disk) : disk,
+    saved.disks[index]!.source.type === 'Volume' ? asExistingVolume(disk) : withoutEncrypted(disk),
   )
   const interfaces = vm.spec.interfaces.map((one, index) => {
     const { ipAddresses, macAddress } = saved.interfaces[index]!
@@ -142,11 +147,11 @@ function inSavedForm(vm: VirtualMachine, saved: VirtualMachineSpec): VirtualMach
   return { ...vm, spec: { ...vm.spec, disks, interfaces } }
 }
 
-function labelVolumes(context: RestoreContext, { spec }: VirtualMachine): void {
-  const { backup, draft } = context
+function labelVolumes(context: RestoreContext, mode: CopyMode, { spec }: VirtualMachine): void {
+  const { backup, command, draft } = context
   for (const [index, name] of spec.disks.map(volumeOf).entries()) {
     const volume = draft.get('volume', name)!
-    const labels = restoredLabels(context, sourceOf(backup).volumes[index]!)
+    const labels = copiedLabels(mode, sourceOf(backup).volumes[index]!.labels, command.labels)
     draft.put('volume', name, { ...volume, meta: { ...volume.meta, labels } })
   }
 }

@@ -14,6 +14,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
+import { copiedLabels } from '../../copies/index.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
@@ -21,8 +22,8 @@ import { decideCreateVolume } from '../../storage/volume/volume.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
 import { findReadyBackup } from './lookup.ts'
-import type { RestoreContext } from './networks/index.ts'
-import { restoredLabels, restoredVolumeSpec } from './restore-specs.ts'
+import type { RestoreContext, SavedVm } from './networks/index.ts'
+import { restoredVolumeSpec, restoreMode } from './restore-specs.ts'
 import { createRestoredVm } from './restore-vm.ts'
 import { sourceOf } from './source.ts'
 
@@ -34,9 +35,9 @@ export function decideRestoreBackup(
   checkLabels(command.labels)
   const backup = findReadyBackup(state, command.backup)
   const draft = createDraft(state, command.stamp)
-  const { tenant, vm: source } = sourceOf(backup)
+  const { tenant = '' } = backup.meta
   const context: RestoreContext = { draft, command, backup, tenant, notes: new Set() }
-  const saved = command.disk === '' ? source : undefined
+  const saved = command.disk === '' ? savedVmOf(context) : undefined
   const vm = saved && createRestoredVm(context, saved, newId(context, 'virtualMachine', saved.name))
   const disks = vm?.status.disks ?? [createRestoredVolume(context)]
   const volumes = disks.map((disk) => markRestoring(draft, backup, disk))
@@ -53,6 +54,21 @@ export function decideRestoreBackup(
   })
   draft.event('Normal', 'BackupRestoreStarted', subject, [message, ...context.notes].join('; '))
   return draft.decision({ name, operation, notes: [...context.notes] })
+}
+
+/** The networks of a deleted tenant's VM must not be looked up or created in a namesake. */
+function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefined {
+  const { vm } = sourceOf(backup)
+  if (!vm || vm.tenant === tenant) return vm
+  notes.add(`tenant "${vm.tenant}" was deleted, so the VM gets no tenant and no interfaces`)
+  return {
+    ...vm,
+    tenant,
+    spec: { ...vm.spec, interfaces: [], rules: { ...vm.spec.rules, affinities: [] } },
+    routers: [],
+    securityGroups: [],
+    loadBalancers: [],
+  }
 }
 
 function newId(
@@ -85,8 +101,9 @@ function createRestoredVolume(context: RestoreContext): NewDisk {
   const name = newId(context, 'volume', saved.name)
   refuseImageCacheName(name)
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
-  const labels = restoredLabels(context, saved)
-  const spec = restoredVolumeSpec(context, index)
+  const mode = restoreMode(name, saved)
+  const labels = copiedLabels(mode, saved.labels, command.labels)
+  const spec = restoredVolumeSpec(context, mode, index)
   includeDecision(draft, (state) =>
     decideCreateVolume(state, { type: 'CreateVolume', stamp, name, labels, tenant, spec }),
   )

@@ -4,15 +4,24 @@
  */
 import type { VirtualMachine, Volume, VolumeSpec } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { protectionOf, type VolumeProtection } from '../../copies/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import { type SavedObject, type SavedVm, saveVm, toSavedObject } from './networks/index.ts'
+
+/** A volume in a backup. */
+export interface SavedVolume extends SavedObject<VolumeSpec> {
+  /** Absent in the backups of earlier releases. */
+  readonly protection?: VolumeProtection
+}
 
 /** The source of a backup. */
 export type BackupSource = {
   readonly uid: string
   readonly tenant: string
+  /** Absent in the backups of earlier releases. */
+  readonly tenantUid?: string
   /** In the order of the backup's disks. */
-  readonly volumes: readonly SavedObject<VolumeSpec>[]
+  readonly volumes: readonly SavedVolume[]
   readonly vm?: SavedVm
 }
 
@@ -28,5 +37,15 @@ export function describeSource(
   vm: VirtualMachine | undefined,
 ): BackupSource {
   const { tenant = '', uid } = (vm ?? volumes[0]!).meta
-  return { uid, tenant, volumes: volumes.map(toSavedObject), ...(vm && { vm: saveVm(state, vm) }) }
+  const tenantUid = state.table('tenant').get(tenant)?.meta.uid
+  return {
+    uid,
+    tenant,
+    ...(tenantUid && { tenantUid }),
+    volumes: volumes.map((one) => ({
+      ...toSavedObject(one),
+      protection: protectionOf(state, one),
+    })),
+    ...(vm && { vm: saveVm(state, vm) }),
+  }
 }

@@ -14,7 +14,7 @@ import { snapshotRestore, volumeClone } from '../../storage/volume/clone.ts'
 import { volumeResize } from '../../storage/volume/resize.ts'
 import { volumeExportOperation } from '../../storage/volume-export/export.ts'
 import { vmMigration } from '../../vms/vm/migration.ts'
-import { vmClone } from '../../vms/vm-snapshot/clone.ts'
+import { vmClone } from '../../vms/vm-snapshot/clone-operation.ts'
 import { vmRollback } from '../../vms/vm-snapshot/rollback.ts'
 import { nodeDrain, poolDrain, rebalanceOperation } from '../rebalance/operation-type.ts'
 

@@ -1,5 +1,6 @@
 /** Selects the backend VMs of load balancers, and builds their desired state. */
 
+import { takesTraffic } from '@keelson/shared/copies'
 import { assert } from '@keelson/shared/errors'
 import type { LoadBalancerMachine } from '@keelson/shared/model'
 import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
@@ -50,6 +51,7 @@ function findVms(
     for (const port of ports.values()) {
       const address = port.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
       if (address === undefined || found.has(port.machine) || !isMember(port)) continue
+      if (!takesTraffic(port.labels)) continue
       const deaf = spec.ports.filter(({ targetPort }) => silent.has(endOf(address, targetPort)))
       const at = deaf.map(({ targetPort }) => targetPort).join(', ')
       const message = port.isUp ? at && `health check fails on ${at}` : DOWN

@@ -14,7 +14,7 @@ const MAXIMUM_REPLICAS = 8
 export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
   if (spec.sourceSnapshot !== '')
     refuseInvalid('source_snapshot is set by RestoreSnapshot, not by CreateVolume')
-  const { deletionProtection, replicaRules, rules, tieBreakerMode, ...others } = spec
+  const { deletionProtection, encrypted, replicaRules, rules, tieBreakerMode, ...others } = spec
   const admittedRules = rules && admitPlacementRules(rules, `${path}.rules`)
   return {
     ...others,
@@ -26,6 +26,7 @@ export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
       replicaRules: admitReplicaRules(replicaRules, `${path}.replica_rules`),
     }),
     ...(deletionProtection && { deletionProtection }),
+    ...(encrypted && { encrypted }),
     ...(tieBreakerMode === 'Never' && { tieBreakerMode }),
   }
 }

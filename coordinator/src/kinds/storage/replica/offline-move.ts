@@ -53,6 +53,8 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
   const checks: VmNeeds['problemOn'][] = []
   let followingBytes = 0
   for (const vm of vmsOf(state, volume)) {
+    // The operation of a clone has chosen one node for all its disks.
+    if (vm.relocation) continue
     const { name } = vm.meta
     const demand = { ...demandOfVm(vm), volumes: [] }
     const { open } = compileVm(view, vm.meta, demand, []).mask
@@ -77,5 +79,5 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
 function vmsOf(state: StateView, { meta }: Volume) {
   return [...state.nodeIndex.vmsOf(meta.name)]
     .sort()
-    .map((name) => state.virtualMachines.get(name)!)
+    .map((name) => state.table('virtualMachine').get(name)!)
 }

@@ -1,91 +1,107 @@
 /**
  * Clones a VM or a VM snapshot. The new VM and its volumes are written in one transaction, so a
- * refusal leaves nothing behind. If the copy fails later, its operation deletes them again.
+ * refusal leaves nothing behind. `clone-operation.ts` continues.
  */
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
   checkScopedName,
   cloneSnapshotName,
   localName,
-  type Operation,
   plural,
-  subjectName,
   type VirtualMachine,
   type VirtualMachineDisk,
-  type VirtualMachineSpec,
   type VmSnapshot,
-  type VmSnapshotDisk,
-  type Volume,
-  wasProvisioned,
 } from '@keelson/shared/model'
-import {
-  keepWaiting,
-  type OperationType,
-  type StepResult,
-  startOperation,
-  waitsOfChild,
-} from '../../../operations/index.ts'
+import { startOperation } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
-import type { CommandOf, Decision } from '../../common/command.ts'
+import type { CommandOf, Decision, Labels } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
-import { findVm, refuseConflictingSpec, refuseStillDeleting } from '../../common/lookup.ts'
+import {
+  findNode,
+  findVm,
+  findVolume,
+  refuseConflictingSpec,
+  refuseStillDeleting,
+} from '../../common/lookup.ts'
 import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
+import {
+  copiedVmLabels,
+  copiedVmRecord,
+  copiedVmSpec,
+  type LabelSource,
+} from '../../copies/index.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
-import { volumeSubject } from '../../storage/replica/volume-record.ts'
+import { checkReplicas } from '../../storage/replica/admit.ts'
 import {
   decideCloneFromHidden,
+  decideCloneVolume,
   decideRestoreSnapshot,
-  isCloneComplete,
 } from '../../storage/volume/clone.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { MAX_NEW_VOLUMES } from '../vm/admit.ts'
-import { finishVmDeletion } from '../vm/delete.ts'
-import { createVmFromVolumes } from '../vm/from-volumes.ts'
-import { withHardwareVersion } from '../vm/layout.ts'
-import { savedSpec, snapshotVmDisks, writableDisks } from './disks.ts'
+import { createVmFromVolumes, type VmFromVolumes } from '../vm/from-volumes.ts'
+import { withDerivedStatus } from '../vm/place.ts'
+import { requireSpaceForDisk } from '../vm/volumes.ts'
+import { planRelocation } from './clone-placement.ts'
+import { savedSpec, snapshotVmDisks } from './disks.ts'
 import { findVmSnapshot, requireUsable, type VmSnapshotRecord } from './status.ts'
 
 type Clone = CommandOf<'CloneVirtualMachine'>
+type Source = VmRecord | VmSnapshotRecord
+
+/** A clone that is being decided. */
+interface CloneContext {
+  readonly draft: Draft
+  readonly command: Clone
+  readonly source: Source
+  readonly tenant: string
+  readonly notes: Set<string>
+}
 
 /** Creates the clone. Repeating the request returns the same one. */
 export function decideCloneVm(state: StateView, command: Clone): Decision {
-  const { labels, name, stamp, start } = command
+  const { name, nodes = [], replicas = 0, stamp } = command
   checkScopedName('VM', name)
+  checkReplicas(replicas)
+  for (const node of nodes) findNode(state, node)
   const source = findSource(state, command)
-  const { tenant = '', uid: sourceUid } = source.meta
-  const draft = createDraft(state, stamp)
-  const subject = `vm/${name}`
   const existing = state.virtualMachines.get(name)
   if (existing) {
     if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
-    if (existing.status.sourceUid !== sourceUid)
+    if (existing.status.sourceUid !== source.meta.uid)
       refuseConflictingSpec('VM', name, [`it is not a clone of "${source.meta.name}"`])
-    const operation = state.runningOperation('VirtualMachineClone', subject)?.meta.name ?? ''
-    return draft.decision({ name, operation })
+    const operation = state.runningOperation('VirtualMachineClone', `vm/${name}`)?.meta.name ?? ''
+    return createDraft(state, stamp).decision({ name, operation })
   }
-  const saved = isSnapshot(source) ? savedSpec(state, source) : source.spec
-  const count = writableDisks(saved).length
-  if (count > MAX_NEW_VOLUMES)
-    refusePrecondition(
-      `cannot clone "${source.meta.name}": it has ${count} writable disks, and the limit is ${MAX_NEW_VOLUMES}`,
-      'take a VM snapshot, and restore its volume snapshots one by one',
+  const { tenant = '' } = source.meta
+  const attempt = (isCopied: (disk: VirtualMachineDisk) => boolean): Decision =>
+    createClone(
+      { draft: createDraft(state, stamp), command, source, tenant, notes: new Set() },
+      isCopied,
     )
-  const disks = isSnapshot(source)
-    ? source.status.disks
-    : snapshotVmDisks(draft, source, (_, uid) => cloneSnapshotName(sourceUid, uid), {}).disks
-  const copies = new Map(disks.map((disk) => [disk.name, copyDisk(draft, command, disk, tenant)]))
-  const spec = clonedSpec(saved, copies, start)
-  createVmFromVolumes(draft, { name, labels, tenant, spec, ownedVolumes: [...copies.values()] })
-  const vm = draft.get('virtualMachine', name)!
-  const { machineType } = source.status
-  const status = { ...vm.status, sourceUid, ...(machineType && { machineType }) }
-  draft.put('virtualMachine', name, withHardwareVersion({ ...vm, status }, source.hardwareVersion))
-  const message = `copying ${plural(count, 'disk')} of ${source.meta.name}`
-  const operation = startOperation(draft, 'VirtualMachineClone', subject, message)
-  return draft.decision({ name, operation })
+  try {
+    return attempt(isPrivate)
+  } catch (error) {
+    if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+    // A shared read-only volume may be what ties the clone to a full node.
+    try {
+      return attempt(
+        (disk) =>
+          isPrivate(disk) || findVolume(state, volumeOf(disk)).meta.tenant === source.meta.tenant,
+      )
+    } catch (second) {
+      throw second instanceof KeelsonError ? error : second
+    }
+  }
 }
 
-function findSource(state: StateView, command: Clone): VmRecord | VmSnapshotRecord {
+/** A volume that is deleted with the source cannot be shared, even if it is read-only. */
+function isPrivate({ readOnly, source }: VirtualMachineDisk): boolean {
+  return !readOnly || (source.type === 'NewVolume' && !source.newVolume.keep)
+}
+
+function findSource(state: StateView, command: Clone): Source {
   const vm = command.virtualMachine === '' ? undefined : findVm(state, command.virtualMachine)
   if (command.snapshot === '') return vm ?? refuseInvalid('name a VM or a VM snapshot to clone')
   const snapshot = findVmSnapshot(state, command.snapshot)
@@ -97,104 +113,112 @@ function isSnapshot(source: VirtualMachine | VmSnapshot): source is VmSnapshot {
   return 'vmSpec' in source.status
 }
 
-/** Adds the disk's new volume to the draft, and returns its ID. */
-function copyDisk(draft: Draft, clone: Clone, disk: VmSnapshotDisk, tenant: string): string {
-  const volume = idFor(draft.state, 'volume', tenant, `${localName(clone.name)}-${disk.name}`)
-  refuseImageCacheName(checkScopedName('volume', volume))
-  if (draft.get('volume', volume))
-    refuseConflictingSpec('volume', volume, [
+function createClone(
+  context: CloneContext,
+  isCopied: (disk: VirtualMachineDisk) => boolean,
+): Decision {
+  const { command, draft, notes, source, tenant } = context
+  const { name, nodes = [], start } = command
+  const saved = isSnapshot(source) ? savedSpec(draft.state, source) : source.spec
+  const copies = copyDisks(context, saved.disks.filter(isCopied))
+  const volumes = saved.disks.map((disk): VirtualMachineDisk['source'] => ({
+    type: 'Volume',
+    volume: copies.get(disk.name) ?? volumeOf(disk),
+  }))
+  for (const disk of saved.disks.filter((one) => !isCopied(one)))
+    notes.add(`it shares the read-only disk "${disk.name}", whose VMs must run on one node`)
+  const runPolicy = start ? 'Always' : 'Halted'
+  const spec = copiedVmSpec('clone', saved, { runPolicy, nodes, volumes }, notes)
+  const labels = labelsOf(context)
+  createVm(context, { name, labels, tenant, spec, ownedVolumes: [...copies.values()] })
+  const message = `copying ${plural(copies.size, 'disk')} of ${source.meta.name}`
+  const operation = startOperation(draft, 'VirtualMachineClone', `vm/${name}`, message)
+  return draft.decision({ name, operation, notes: [...notes] })
+}
+
+/** A clone whose disks have to move gets its run policy now, but no node yet. */
+function createVm({ command, draft, source }: CloneContext, wanted: VmFromVolumes): void {
+  const { name, spec } = wanted
+  const relocation = planRelocation(draft, wanted, !!command.storageClass)
+  const halted: VmFromVolumes = { ...wanted, spec: { ...spec, runPolicy: 'Halted' } }
+  createVmFromVolumes(draft, relocation ? halted : wanted)
+  const created = draft.get('virtualMachine', name)!
+  const hardware = {
+    hardwareVersion: source.hardwareVersion,
+    machineType: source.status.machineType,
+  }
+  const vm = copiedVmRecord('clone', hardware, {
+    ...created,
+    ...(relocation && { relocation }),
+    spec: { ...created.spec, runPolicy: spec.runPolicy },
+    status: { ...created.status, sourceUid: source.meta.uid },
+  })
+  draft.put(
+    'virtualMachine',
+    name,
+    relocation ? withDerivedStatus(draft.state, vm, draft.stamp.now) : vm,
+  )
+}
+
+function labelsOf({ command, draft: { state }, notes, source, tenant }: CloneContext): Labels {
+  if (!isSnapshot(source))
+    return copiedVmLabels(state, 'clone', { ...source.meta, tenant }, command.labels, notes)
+  const { spec, status, vmLabels } = source
+  const vm: LabelSource = {
+    name: spec.virtualMachine,
+    uid: status.vmUid,
+    tenant,
+    labels: vmLabels ?? {},
+  }
+  if (!vmLabels && state.virtualMachines.get(vm.name)?.meta.uid !== vm.uid)
+    notes.add("the snapshot does not record its VM's labels, so check the clone's security groups")
+  return copiedVmLabels(state, 'clone', vm, command.labels, notes)
+}
+
+/** Adds the new volumes to the draft, and returns their IDs by disk name. */
+function copyDisks(
+  context: CloneContext,
+  disks: readonly VirtualMachineDisk[],
+): ReadonlyMap<string, string> {
+  const { draft, source } = context
+  if (disks.length > MAX_NEW_VOLUMES)
+    refusePrecondition(
+      `cannot clone "${source.meta.name}": it has ${disks.length} disks to copy, and the limit is ${MAX_NEW_VOLUMES}`,
+      'stop the VM, and clone its volumes one by one',
+    )
+  const taken = isSnapshot(source)
+    ? source.status.disks
+    : snapshotVmDisks(draft, source, (_, uid) => cloneSnapshotName(source.meta.uid, uid), {}).disks
+  const snapshots = new Map(taken.map(({ name, snapshot }) => [name, snapshot]))
+  return new Map(
+    disks.map((disk) => [disk.name, copyDisk(context, disk, snapshots.get(disk.name))]),
+  )
+}
+
+/** A read-only disk has no snapshot yet. */
+function copyDisk(
+  { command, draft, notes, source, tenant }: CloneContext,
+  disk: VirtualMachineDisk,
+  snapshot: string | undefined,
+): string {
+  const { replicas = 0, storageClass = '' } = command
+  const name = idFor(draft.state, 'volume', tenant, `${localName(command.name)}-${disk.name}`)
+  refuseImageCacheName(checkScopedName('volume', name))
+  if (draft.get('volume', name))
+    refuseConflictingSpec('volume', name, [
       'it is not a disk of the clone, which needs another name',
     ])
-  const copy = clone.snapshot === '' ? decideCloneFromHidden : decideRestoreSnapshot
-  includeDecision(draft, (state) =>
-    copy(state, {
-      type: 'RestoreSnapshot',
-      stamp: { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${volume}`) },
-      snapshot: disk.snapshot,
-      volume,
-      tenant,
-      labels: {},
-      sizeBytes: 0,
-    }),
+  const volume = volumeOf(disk)
+  requireSpaceForDisk(draft, replicas || findVolume(draft.state, volume).spec.replicas)
+  const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${name}`) }
+  const request = { stamp, tenant, storageClass, replicas, labels: {}, sizeBytes: 0 }
+  const restore = isSnapshot(source) ? decideRestoreSnapshot : decideCloneFromHidden
+  const snapshotUid = derivedUid(stamp.uid, 'snapshot')
+  const outcome = includeDecision(draft, (state) =>
+    snapshot === undefined
+      ? decideCloneVolume(state, { ...request, type: 'CloneVolume', volume, name, snapshotUid })
+      : restore(state, { ...request, type: 'RestoreSnapshot', snapshot, volume: name }),
   )
-  return volume
-}
-
-/** Addresses are assigned afresh. The cloud-init identity follows from the new UID and name. */
-function clonedSpec(
-  { deletionProtection: _, ...spec }: VirtualMachineSpec,
-  copies: ReadonlyMap<string, string>,
-  start: boolean,
-): VirtualMachineSpec {
-  const disks = spec.disks.map(
-    (disk): VirtualMachineDisk => ({
-      ...disk,
-      source: { type: 'Volume', volume: copies.get(disk.name) ?? volumeOf(disk) },
-    }),
-  )
-  const interfaces = spec.interfaces.map((one) => ({ ...one, macAddress: '', ipAddresses: [] }))
-  return { ...spec, disks, interfaces, runPolicy: start ? 'Always' : 'Halted' }
-}
-
-/** The state machine of a clone. Each volume has an operation of its own that copies the data. */
-export const vmClone: OperationType<VirtualMachine, 'Copying'> = {
-  kind: 'VirtualMachineClone',
-  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
-  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
-  stageOf: () => 'Copying',
-  stages: { Copying: { Succeeded: finish, Failed: failWithoutSource, Cancelled: cancel } },
-  claims: () => [],
-  waitingFor: (state, vm) =>
-    volumesOf(state, vm).flatMap((volume) => waitsOfChild(copyOperation(state, volume))),
-  onNodeLost: { Copying: keepWaiting },
-  percentOf(vm, state) {
-    const volumes = volumesOf(state, vm)
-    return Math.floor((100 * volumes.filter(isCloneComplete).length) / volumes.length)
-  },
-  whyNotCancellable: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
-}
-
-function volumesOf(state: StateView, { spec }: VirtualMachine): Volume[] {
-  return writableDisks(spec).flatMap((disk) => state.volumes.get(volumeOf(disk)) ?? [])
-}
-
-/** The volumes whose own operation still runs. */
-function unfinished(state: StateView, vm: VirtualMachine): Volume[] {
-  return volumesOf(state, vm).filter((volume) => copyOperation(state, volume))
-}
-
-function copyOperation(state: StateView, volume: Volume): Operation | undefined {
-  const subject = volumeSubject(volume)
-  return (
-    state.runningOperation('VolumeClone', subject) ??
-    state.runningOperation('SnapshotRestore', subject)
-  )
-}
-
-/** Whether a disk has no usable replica yet, so that no guest can have written anything. */
-function cannotHaveRun(state: StateView, vm: VirtualMachine): boolean {
-  const isEmpty = ({ status }: Volume): boolean =>
-    !status.initialized &&
-    status.replicas.every((one) => one.role !== 'Diskful' || !wasProvisioned(one))
-  return vm.status.startedAt === undefined && unfinished(state, vm).some(isEmpty)
-}
-
-function finish({ state }: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
-  if (unfinished(state, vm).length > 0) return undefined
-  return [vm, `copied ${plural(volumesOf(state, vm).length, 'disk')}`]
-}
-
-function failWithoutSource(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
-  const isLost = (volume: Volume): boolean => {
-    const source = draft.get('snapshot', volume.spec.sourceSnapshot)
-    return !isCloneComplete(volume) && (!source || source.status.phase === 'Deleting')
-  }
-  if (!unfinished(draft.state, vm).some(isLost) || !cancel(draft, vm)) return undefined
-  return [vm, 'the snapshot for the clone failed or was lost, so the clone was deleted']
-}
-
-function cancel(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
-  if (!cannotHaveRun(draft.state, vm)) return undefined
-  finishVmDeletion(draft, vm)
-  return [vm]
+  for (const note of outcome.notes ?? []) notes.add(note)
+  return name
 }

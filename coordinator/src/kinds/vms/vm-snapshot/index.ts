@@ -1,17 +1,16 @@
 /** VM snapshots, and the rollbacks and clones that are built on them. */
-import type { VmSnapshot } from '@keelson/shared/model'
 import type { Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
 import { decideCloneVm } from './clone.ts'
 import { vmSnapshots } from './resource.ts'
 import { decideRollbackVm } from './rollback.ts'
 import { decideCreateVmSnapshot, decideDeleteVmSnapshot } from './snapshot.ts'
-import { decideRefreshVmSnapshot } from './status.ts'
+import { decideRefreshVmSnapshot, type VmSnapshotRecord } from './status.ts'
 import { tenancy } from './tenancy.ts'
 
 declare module '../../../state/records.ts' {
   interface RecordTypes {
-    readonly vmSnapshot: VmSnapshot
+    readonly vmSnapshot: VmSnapshotRecord
   }
 }
 
@@ -40,6 +39,9 @@ declare module '../../common/command.ts' {
       readonly name: string
       readonly labels: Labels
       readonly start: boolean
+      readonly nodes?: readonly string[]
+      readonly storageClass?: string | undefined
+      readonly replicas?: number | undefined
     }
   }
 }

@@ -47,6 +47,7 @@ export function decideCreateVmSnapshot(
   const { hardwareVersion }: VmRecord = vm
   draft.put('vmSnapshot', name, {
     ...(hardwareVersion && { hardwareVersion }),
+    vmLabels: vm.meta.labels,
     meta: newMeta(name, labels, stamp, { tenant: vm.meta.tenant ?? '' }),
     spec: { virtualMachine },
     status: {

@@ -8,7 +8,7 @@ import {
   type VmSnapshotStatus,
 } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
-import type { CommandOf, Decision } from '../../common/command.ts'
+import type { CommandOf, Decision, Labels } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
@@ -117,5 +117,8 @@ export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void
   })
 }
 
-/** A VM snapshot as it is stored, with the hardware version that its clones get. */
-export type VmSnapshotRecord = VmSnapshot & Pick<VmRecord, 'hardwareVersion'>
+/** A VM snapshot as it is stored, with what its clones need besides the spec. */
+export interface VmSnapshotRecord extends VmSnapshot, Pick<VmRecord, 'hardwareVersion'> {
+  /** Absent in the snapshots of earlier releases. */
+  readonly vmLabels?: Labels
+}

@@ -99,8 +99,8 @@ describe('the spec of a machine', () => {
     ['spec.disks[0].volume: volume name "B"', { disks: [{ ...volumeDisk('B'), name: 'b' }] }],
     ['spec.disks[0].new_volume.name: volume name', { disks: [disk('x'.repeat(60))] }],
     [
-      'spec.disks: 9 new volumes, at most 8',
-      { disks: Array.from({ length: 9 }, (_, index) => disk(`d${index}`)) },
+      'spec.disks: 17 new volumes, at most 16',
+      { disks: Array.from({ length: 17 }, (_, index) => disk(`d${index}`)) },
     ],
     [
       'spec.disks: 65 entries, at most 64',

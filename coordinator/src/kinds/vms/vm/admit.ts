@@ -44,7 +44,7 @@ const MOST_FEATURES = 64
 /** Most disks of one VM. */
 export const MAX_VM_DISKS = 64
 /** A VM, its new volumes and the generations of all their nodes must fit in one transaction. */
-export const MAX_NEW_VOLUMES = 8
+export const MAX_NEW_VOLUMES = 16
 const MOST_INTERFACES = 32
 
 const PCI_ID = /^[0-9a-f]{4}:[0-9a-f]{4}$/

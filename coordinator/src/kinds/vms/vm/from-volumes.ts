@@ -37,7 +37,7 @@ export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): Decisi
   const vm = draft.get('virtualMachine', name)!
   const owned = new Set(ownedVolumes.slice(0, MAX_NEW_VOLUMES))
   const disks = vm.spec.disks.map((disk) =>
-    owned.has(volumeOf(disk)) ? asOwnedVolume(draft, disk) : disk,
+    owned.has(volumeOf(disk)) ? withoutEncrypted(asOwnedVolume(draft, disk)) : disk,
   )
   draft.put('virtualMachine', name, { ...vm, spec: { ...vm.spec, disks } })
   return outcome
@@ -46,6 +46,14 @@ export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): Decisi
 /** The disk as a reference to its volume, which is then not deleted with the VM. */
 export function asExistingVolume(disk: VirtualMachineDisk): VirtualMachineDisk {
   return { ...disk, source: { type: 'Volume', volume: volumeOf(disk) } }
+}
+
+/** The volume alone records `encrypted`, which an older client would drop from the VM's spec. */
+export function withoutEncrypted(disk: VirtualMachineDisk): VirtualMachineDisk {
+  if (disk.source.type === 'Volume') return disk
+  const { newVolume } = disk.source
+  const { encrypted: _, ...spec } = newVolume.spec
+  return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, spec } } }
 }
 
 function asOwnedVolume(draft: Draft, disk: VirtualMachineDisk): VirtualMachineDisk {

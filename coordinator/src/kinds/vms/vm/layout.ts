@@ -69,9 +69,3 @@ export function recordLayout(
       `from ${previous} to ${machineType} on ${node}`,
     )
 }
-
-/** Gives a new VM the hardware version of its source; undefined is version 1. */
-export function withHardwareVersion(vm: VmRecord, hardwareVersion: number | undefined): VmRecord {
-  const { hardwareVersion: _, ...plain } = vm
-  return hardwareVersion === undefined ? plain : { ...plain, hardwareVersion }
-}

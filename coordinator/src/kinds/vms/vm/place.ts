@@ -20,7 +20,7 @@ import {
   rescheduleVmOn,
   type VmPlacement,
 } from '../../../placement/index.ts'
-import type { StateView } from '../../../state/index.ts'
+import type { StateView, VmRecord } from '../../../state/index.ts'
 import type { CommandOf, VmPlan } from '../../common/command.ts'
 import { seedFitsOnNode } from '../cloud-init/index.ts'
 import { ENGINE_CONDITION_TYPES, engineConditions } from './engine-conditions.ts'
@@ -45,10 +45,12 @@ export function newVmDemand(spec: VirtualMachineSpec, tenant: string): VirtualMa
   }
 }
 
+type NewVmRequest = Omit<CommandOf<'CreateVirtualMachine'>, 'type' | 'spec' | 'volumeUids'>
+
 /** A place for a VM and its new volumes: the planned one if it still keeps every rule. */
 export function placeNewVm(
   state: StateView,
-  { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
+  { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: NewVmRequest,
   spec: VirtualMachineSpec,
 ): VmPlacement {
   const demand = newVmDemand(spec, tenant)
@@ -219,7 +221,7 @@ function withGuarantee(state: StateView, vm: VirtualMachine, now: number): reado
   return setCondition(conditions, kept, now)
 }
 
-function placedCondition({ spec, status }: VirtualMachine) {
+function placedCondition({ relocation, spec, status }: VmRecord) {
   const condition = (truth: ConditionStatus, reason: string, message: string) => ({
     type: 'Placed',
     status: truth,
@@ -227,6 +229,7 @@ function placedCondition({ spec, status }: VirtualMachine) {
     message,
   })
   if (status.node !== '') return condition('True', 'Placed', `on ${status.node}`)
+  if (relocation) return condition('False', 'Cloning', `its disks are moving to ${relocation.node}`)
   if (!needsPlacement(spec))
     return condition('False', 'Halted', 'the VM is not running and has no reservation')
   return condition('False', 'NoRoom', 'the VM is not placed')

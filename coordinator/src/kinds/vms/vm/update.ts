@@ -10,7 +10,7 @@ import {
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { checkRules, demandOfVm, type VmPlacement } from '../../../placement/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findVm, refuseStillDeleting, requireFound } from '../../common/lookup.ts'
@@ -175,9 +175,11 @@ function refuseMaking(vm: VirtualMachine, disk: VirtualMachineDisk): void {
 function placementFor(
   state: StateView,
   before: VirtualMachine,
-  vm: VirtualMachine,
+  vm: VmRecord,
   explain: boolean,
 ): VmPlacement | undefined {
+  // A clone is placed when its disks have arrived.
+  if (vm.relocation) return undefined
   const { lastNode = '', node } = before.status
   if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined) return undefined
   if (node !== '') {

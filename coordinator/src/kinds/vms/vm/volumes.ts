@@ -9,7 +9,7 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import type { PoolLocation } from '../../../placement/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, MAXIMUM_WRITES, type StateView } from '../../../state/index.ts'
 import type { Stamp } from '../../common/command.ts'
 import {
   findVolume,
@@ -129,6 +129,7 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
   const { origin, places, spec, tiebreakers, uids } = volumes
   const made: Replica[] = []
   for (const [index, { name, spec: wanted }] of newVolumesOf(spec).entries()) {
+    requireSpaceForDisk(draft, places[index]!.length)
     const stamp: Stamp = { ...draft.stamp, uid: uids[index]! }
     const taken = usedNumbersIncluding(draft.state, made)
     const always = alwaysReplicates(draft.state, wanted)
@@ -144,6 +145,18 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
     const placed = `${formatSize(wanted.sizeBytes)} placed on ${describeReplicaLocations(replicas)}`
     draft.event('Normal', 'VolumeCreated', `volume/${name}`, placed)
   }
+}
+
+/** The records of one volume and its tiebreaker's node, and those of the VM. */
+const RESERVED_WRITES = 12
+
+/** FAILED_PRECONDITION if the transaction cannot take another new volume. */
+export function requireSpaceForDisk(draft: Draft, replicas: number): void {
+  if (draft.decision({}).writes.length + replicas + RESERVED_WRITES > MAXIMUM_WRITES)
+    refusePrecondition(
+      'the VM has too many disks and replicas for one request',
+      'use fewer replicas, or create some of the volumes first',
+    )
 }
 
 /** Disks as their volumes are known; whether they are local follows from the volumes. */

@@ -672,6 +672,8 @@ export interface VolumeDemand {
   tieBreakerMode: TieBreakerMode;
   /** Tenant that pays for it; empty for no tenant. */
   tenant: string;
+  /** Only encrypted pools. */
+  encrypted?: boolean | undefined;
 }
 
 /** Placement requirements of a VM and its new volumes, which are placed together. */
@@ -1882,6 +1884,7 @@ function createBaseVolumeDemand(): VolumeDemand {
     replicaRules: [],
     tieBreakerMode: 0,
     tenant: "",
+    encrypted: undefined,
   };
 }
 
@@ -1920,6 +1923,9 @@ export const VolumeDemand: MessageFns<VolumeDemand> = {
     }
     if (message.tenant !== "") {
       writer.uint32(74).string(message.tenant);
+    }
+    if (message.encrypted !== undefined) {
+      writer.uint32(80).bool(message.encrypted);
     }
     return writer;
   },
@@ -2019,6 +2025,14 @@ export const VolumeDemand: MessageFns<VolumeDemand> = {
             message.tenant = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2062,6 +2076,7 @@ export const VolumeDemand: MessageFns<VolumeDemand> = {
         ? tieBreakerModeFromJSON(object.tie_breaker_mode)
         : 0,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : undefined,
     };
   },
 
@@ -2094,6 +2109,9 @@ export const VolumeDemand: MessageFns<VolumeDemand> = {
     if (message.tenant !== "") {
       obj.tenant = message.tenant;
     }
+    if (message.encrypted !== undefined) {
+      obj.encrypted = message.encrypted;
+    }
     return obj;
   },
 
@@ -2113,6 +2131,7 @@ export const VolumeDemand: MessageFns<VolumeDemand> = {
     message.replicaRules = object.replicaRules?.map((e) => ReplicaRule.fromPartial(e)) || [];
     message.tieBreakerMode = object.tieBreakerMode ?? 0;
     message.tenant = object.tenant ?? "";
+    message.encrypted = object.encrypted ?? undefined;
     return message;
   },
 };

@@ -494,6 +494,8 @@ export interface RestoreSnapshotResponse {
     | undefined;
   /** Name of the operation to watch; empty if the volume existed. */
   operation: string;
+  /** Protection of the source that the new volume lacks, if any. */
+  warning?: string | undefined;
 }
 
 /** Which snapshot to delete. */
@@ -3338,7 +3340,7 @@ export const RestoreSnapshotRequest_LabelsEntry: MessageFns<RestoreSnapshotReque
 };
 
 function createBaseRestoreSnapshotResponse(): RestoreSnapshotResponse {
-  return { volume: undefined, operation: "" };
+  return { volume: undefined, operation: "", warning: undefined };
 }
 
 export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
@@ -3348,6 +3350,9 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.warning !== undefined) {
+      writer.uint32(26).string(message.warning);
     }
     return writer;
   },
@@ -3381,6 +3386,14 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3397,6 +3410,7 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
     return {
       volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      warning: isSet(object.warning) ? globalThis.String(object.warning) : undefined,
     };
   },
 
@@ -3407,6 +3421,9 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.warning !== undefined) {
+      obj.warning = message.warning;
     }
     return obj;
   },
@@ -3420,6 +3437,7 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
       ? Volume.fromPartial(object.volume)
       : undefined;
     message.operation = object.operation ?? "";
+    message.warning = object.warning ?? undefined;
     return message;
   },
 };

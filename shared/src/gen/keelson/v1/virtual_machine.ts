@@ -1243,10 +1243,18 @@ export interface CloneVirtualMachineRequest {
   snapshot: string;
   /** Whether the clone gets the run policy ALWAYS instead of HALTED. */
   start: boolean;
-  /** Labels of the new VM. */
+  /** Labels of the new VM. It also gets those that keep it in the source's security groups. */
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** Run the clone only on these nodes; empty allows all, whatever the source's list. */
+  nodes: string[];
+  /** Storage class of the new volumes; absent for that of each source volume. */
+  storageClass?:
+    | string
+    | undefined;
+  /** Replicas of each new volume; absent for the count of the class, or of the source volume. */
+  replicas?: number | undefined;
 }
 
 export interface CloneVirtualMachineRequest_LabelsEntry {
@@ -1256,12 +1264,14 @@ export interface CloneVirtualMachineRequest_LabelsEntry {
 
 /** The clone. */
 export interface CloneVirtualMachineResponse {
-  /** The new VM. */
+  /** The new VM. It has no node while its disks move there. */
   virtualMachine:
     | VirtualMachine
     | undefined;
   /** Name of the operation to watch; empty if the clone is complete, or after a dry run. */
   operation: string;
+  /** Differences from the source. */
+  notes: string[];
 }
 
 /** A change of a VM's deletion protection. */
@@ -8079,7 +8089,17 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
 };
 
 function createBaseCloneVirtualMachineRequest(): CloneVirtualMachineRequest {
-  return { virtualMachine: "", name: "", snapshot: "", start: false, labels: {}, dryRun: false };
+  return {
+    virtualMachine: "",
+    name: "",
+    snapshot: "",
+    start: false,
+    labels: {},
+    dryRun: false,
+    nodes: [],
+    storageClass: undefined,
+    replicas: undefined,
+  };
 }
 
 export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> = {
@@ -8101,6 +8121,15 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
     });
     if (message.dryRun !== false) {
       writer.uint32(48).bool(message.dryRun);
+    }
+    for (const v of message.nodes) {
+      writer.uint32(58).string(v!);
+    }
+    if (message.storageClass !== undefined) {
+      writer.uint32(66).string(message.storageClass);
+    }
+    if (message.replicas !== undefined) {
+      writer.uint32(72).uint32(message.replicas);
     }
     return writer;
   },
@@ -8169,6 +8198,30 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
             message.dryRun = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.nodes.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.storageClass = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8210,6 +8263,15 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      nodes: globalThis.Array.isArray(object?.nodes)
+        ? object.nodes.map((e: any) => globalThis.String(e))
+        : [],
+      storageClass: isSet(object.storageClass)
+        ? globalThis.String(object.storageClass)
+        : isSet(object.storage_class)
+        ? globalThis.String(object.storage_class)
+        : undefined,
+      replicas: isSet(object.replicas) ? globalThis.Number(object.replicas) : undefined,
     };
   },
 
@@ -8239,6 +8301,15 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.nodes?.length) {
+      obj.nodes = message.nodes;
+    }
+    if (message.storageClass !== undefined) {
+      obj.storageClass = message.storageClass;
+    }
+    if (message.replicas !== undefined) {
+      obj.replicas = Math.round(message.replicas);
+    }
     return obj;
   },
 
@@ -8261,6 +8332,9 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
       {},
     );
     message.dryRun = object.dryRun ?? false;
+    message.nodes = object.nodes?.map((e) => e) || [];
+    message.storageClass = object.storageClass ?? undefined;
+    message.replicas = object.replicas ?? undefined;
     return message;
   },
 };
@@ -8355,7 +8429,7 @@ export const CloneVirtualMachineRequest_LabelsEntry: MessageFns<CloneVirtualMach
 };
 
 function createBaseCloneVirtualMachineResponse(): CloneVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "" };
+  return { virtualMachine: undefined, operation: "", notes: [] };
 }
 
 export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse> = {
@@ -8365,6 +8439,9 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    for (const v of message.notes) {
+      writer.uint32(26).string(v!);
     }
     return writer;
   },
@@ -8398,6 +8475,14 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.notes.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8418,6 +8503,7 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
         ? VirtualMachine.fromJSON(object.virtual_machine)
         : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => globalThis.String(e)) : [],
     };
   },
 
@@ -8428,6 +8514,9 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.notes?.length) {
+      obj.notes = message.notes;
     }
     return obj;
   },
@@ -8441,6 +8530,7 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
       ? VirtualMachine.fromPartial(object.virtualMachine)
       : undefined;
     message.operation = object.operation ?? "";
+    message.notes = object.notes?.map((e) => e) || [];
     return message;
   },
 };

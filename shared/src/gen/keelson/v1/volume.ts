@@ -285,7 +285,14 @@ export interface VolumeSpec {
     | string
     | undefined;
   /** Whether deleting the volume is refused. ProtectVolume changes it. */
-  deletionProtection?: boolean | undefined;
+  deletionProtection?:
+    | boolean
+    | undefined;
+  /**
+   * Use only encrypted pools, even if the class does not require it. A copy of an encrypted volume
+   * gets this setting.
+   */
+  encrypted?: boolean | undefined;
 }
 
 /** Placement and observed state of a volume. */
@@ -570,6 +577,8 @@ export interface CloneVolumeRequest_LabelsEntry {
 export interface CloneVolumeResponse {
   /** Name of the operation to watch; empty if the volume existed. */
   operation: string;
+  /** Protection of the source that the new volume lacks, if any. */
+  warning?: string | undefined;
 }
 
 /** A volume to create. */
@@ -927,6 +936,7 @@ function createBaseVolumeSpec(): VolumeSpec {
     tieBreakerMode: 0,
     image: undefined,
     deletionProtection: undefined,
+    encrypted: undefined,
   };
 }
 
@@ -967,6 +977,9 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
     }
     if (message.deletionProtection !== undefined) {
       writer.uint32(160).bool(message.deletionProtection);
+    }
+    if (message.encrypted !== undefined) {
+      writer.uint32(168).bool(message.encrypted);
     }
     return writer;
   },
@@ -1072,6 +1085,14 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
             message.deletionProtection = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1121,6 +1142,7 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
         : isSet(object.deletion_protection)
         ? globalThis.Boolean(object.deletion_protection)
         : undefined,
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : undefined,
     };
   },
 
@@ -1159,6 +1181,9 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
     if (message.deletionProtection !== undefined) {
       obj.deletionProtection = message.deletionProtection;
     }
+    if (message.encrypted !== undefined) {
+      obj.encrypted = message.encrypted;
+    }
     return obj;
   },
 
@@ -1180,6 +1205,7 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
     message.tieBreakerMode = object.tieBreakerMode ?? 0;
     message.image = object.image ?? undefined;
     message.deletionProtection = object.deletionProtection ?? undefined;
+    message.encrypted = object.encrypted ?? undefined;
     return message;
   },
 };
@@ -3846,13 +3872,16 @@ export const CloneVolumeRequest_LabelsEntry: MessageFns<CloneVolumeRequest_Label
 };
 
 function createBaseCloneVolumeResponse(): CloneVolumeResponse {
-  return { operation: "" };
+  return { operation: "", warning: undefined };
 }
 
 export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
   encode(message: CloneVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.operation !== "") {
       writer.uint32(10).string(message.operation);
+    }
+    if (message.warning !== undefined) {
+      writer.uint32(18).string(message.warning);
     }
     return writer;
   },
@@ -3878,6 +3907,14 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
             message.operation = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3891,13 +3928,19 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
   },
 
   fromJSON(object: any): CloneVolumeResponse {
-    return { operation: isSet(object.operation) ? globalThis.String(object.operation) : "" };
+    return {
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      warning: isSet(object.warning) ? globalThis.String(object.warning) : undefined,
+    };
   },
 
   toJSON(message: CloneVolumeResponse): unknown {
     const obj: any = {};
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.warning !== undefined) {
+      obj.warning = message.warning;
     }
     return obj;
   },
@@ -3908,6 +3951,7 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
   fromPartial<I extends Exact<DeepPartial<CloneVolumeResponse>, I>>(object: I): CloneVolumeResponse {
     const message = createBaseCloneVolumeResponse();
     message.operation = object.operation ?? "";
+    message.warning = object.warning ?? undefined;
     return message;
   },
 };

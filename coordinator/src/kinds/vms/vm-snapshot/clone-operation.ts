@@ -1,0 +1,202 @@
+/**
+ * The operation that completes a clone. Each volume is copied by an operation of its own, and then
+ * moved if the clone was placed on other nodes. If either fails, the clone is deleted.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  type Operation,
+  plural,
+  subjectName,
+  type Volume,
+  wasProvisioned,
+} from '@keelson/shared/model'
+import {
+  type Claim,
+  type NodeLoss,
+  type OperationType,
+  type Reaction,
+  recordProgress,
+  type StepResult,
+  type Wait,
+  waitsOfChild,
+} from '../../../operations/index.ts'
+import type { Draft, Relocation, StateView, VmRecord } from '../../../state/index.ts'
+import { moveReplica } from '../../storage/replica/move-start.ts'
+import type { MoveRequest } from '../../storage/replica/move-target.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { volumeSubject } from '../../storage/replica/volume-record.ts'
+import { replicaWaits } from '../../storage/replica/waits.ts'
+import { isCloneComplete } from '../../storage/volume/clone.ts'
+import { finishVmDeletion } from '../vm/delete.ts'
+import { needsPlacement } from '../vm/phase.ts'
+import { placeRunningVm, withDerivedStatus, withPlacement } from '../vm/place.ts'
+import { newVolumesOf } from '../vm/volumes.ts'
+import { isOn } from './clone-placement.ts'
+
+/** The state machine of a clone. */
+export const vmClone: OperationType<VmRecord, 'Copying'> = {
+  kind: 'VirtualMachineClone',
+  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
+  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
+  stageOf: () => 'Copying',
+  stages: { Copying: { Succeeded: finish, Failed: fail, Cancelled: cancel } },
+  claims,
+  waitingFor,
+  onNodeLost: { Copying: onNodeLost },
+  advance: startNextMove,
+  percentOf(vm, state) {
+    const percents = volumesOf(state, vm).map((volume) => {
+      if (volume.status.move) return childOf(state, volume)?.progressPercent ?? 0
+      return isCloneComplete(volume) && possibleMoves(vm, volume).length === 0 ? 100 : 0
+    })
+    return Math.floor(percents.reduce((sum, one) => sum + one / percents.length, 0))
+  },
+  whyNotCancellable: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
+}
+
+function volumesOf(state: StateView, { spec }: VmRecord): Volume[] {
+  return newVolumesOf(spec).flatMap(({ name }) => state.volumes.get(name) ?? [])
+}
+
+/** The running copy or move of a volume. */
+function childOf(state: StateView, volume: Volume): Operation | undefined {
+  const subject = volumeSubject(volume)
+  return (
+    state.runningOperation('VolumeClone', subject) ??
+    state.runningOperation('SnapshotRestore', subject) ??
+    state.runningOperation('VolumeMove', subject)
+  )
+}
+
+/** Each way to bring one more replica to a planned node. Failure domain rules may allow only some. */
+function possibleMoves({ relocation }: VmRecord, volume: Volume): Omit<MoveRequest, 'stamp'>[] {
+  const { name } = volume.meta
+  const planned = relocation?.replicas.filter((one) => one.volume === name) ?? []
+  const missing = planned.filter(({ node }) => !isOn(volume, node))
+  return dataReplicas(volume)
+    .filter(({ node }) => planned.every((one) => one.node !== node))
+    .flatMap(({ node: fromNode }) =>
+      missing.map(({ node, pool }) => ({ volume: name, fromNode, toNode: node, toPool: pool })),
+    )
+}
+
+function unfinished(state: StateView, vm: VmRecord): Volume[] {
+  return volumesOf(state, vm).filter(
+    (volume) => childOf(state, volume) || possibleMoves(vm, volume).length > 0,
+  )
+}
+
+function claims(vm: VmRecord, state: StateView): readonly Claim[] {
+  if (!vm.relocation) return []
+  return [`vm/${vm.meta.name}`, ...volumesOf(state, vm).map(volumeSubject)].map((subject) => ({
+    subject,
+    activity: 'relocating',
+    description: 'it is still being cloned',
+  }))
+}
+
+function waitingFor(state: StateView, vm: VmRecord): readonly Wait[] {
+  return unfinished(state, vm).flatMap((volume) => {
+    const child = childOf(state, volume)
+    if (child) return waitsOfChild(child)
+    return [...replicaWaits(state, volume), { reason: `volume "${volume.meta.name}" to move` }]
+  })
+}
+
+/** Starts one move, so that the next one sees the space that it takes. */
+function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
+  const { stamp, state } = draft
+  const { relocation } = vm
+  const volume = unfinished(state, vm).find((one) => !childOf(state, one))
+  if (!relocation || !volume) return
+  const update = (change: Partial<Relocation>): void =>
+    vmClone.put(draft, { ...vm, relocation: { ...relocation, ...change } })
+  const refusals: KeelsonError[] = []
+  for (const move of possibleMoves(vm, volume)) {
+    try {
+      const { operation } = moveReplica(draft, { ...move, stamp })
+      recordProgress(draft, meta.name, { message: `moving the disks to ${relocation.node}` })
+      return update({ moves: [...relocation.moves, operation] })
+    } catch (error) {
+      if (!(error instanceof KeelsonError)) throw error
+      refusals.push(error)
+    }
+  }
+  const temporary = refusals.find(({ code }) => code === 'FAILED_PRECONDITION')
+  if (temporary) recordProgress(draft, meta.name, { message: temporary.message })
+  else update({ failure: refusals[0]!.message })
+}
+
+function withoutRelocation({ stamp, state }: Draft, { relocation: _, ...vm }: VmRecord): VmRecord {
+  return withDerivedStatus(state, vm, stamp.now)
+}
+
+function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  const { stamp, state } = draft
+  if (unfinished(state, vm).length > 0) return undefined
+  const message = `copied ${plural(volumesOf(state, vm).length, 'disk')}`
+  if (!vm.relocation) return [vm, message]
+  const arrived = withoutRelocation(draft, vm)
+  if (!needsPlacement(vm.spec)) return [arrived, message]
+  const placement = placeRunningVm(state, arrived, vm.relocation.node)
+  if (!placement) return undefined
+  draft.event('Normal', 'VirtualMachinePlaced', `vm/${vm.meta.name}`, `placed on ${placement.node}`)
+  return [withPlacement(state, arrived, placement, stamp.now), message]
+}
+
+function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  if (unfinished(draft.state, vm).length === 0)
+    return [
+      withoutRelocation(draft, vm),
+      `the clone is complete, but no longer fits on ${vm.relocation?.node}; it is Pending until it can be placed`,
+    ]
+  const failure = failureOf(draft.state, vm)
+  return failure !== undefined && cannotHaveRun(draft.state, vm)
+    ? abandon(draft, vm, failure)
+    : undefined
+}
+
+function failureOf(state: StateView, vm: VmRecord): string | undefined {
+  const isLost = (volume: Volume): boolean => {
+    const source = state.snapshots.get(volume.spec.sourceSnapshot)
+    return isEmpty(volume) && (!source || source.status.phase === 'Deleting')
+  }
+  if (unfinished(state, vm).some(isLost)) return 'the snapshot for the clone failed or was lost'
+  const ended = vm.relocation?.moves
+    .flatMap((name) => state.operations.get(name) ?? [])
+    .find(({ phase }) => phase === 'Failed' || phase === 'Cancelled')
+  const cause = vm.relocation?.failure ?? ended?.message
+  return cause && `its disks could not move to ${vm.relocation?.node} (${cause})`
+}
+
+function isEmpty({ status }: Volume): boolean {
+  return (
+    !status.initialized &&
+    status.replicas.every((one) => one.role !== 'Diskful' || !wasProvisioned(one))
+  )
+}
+
+/** Whether the VM has had no node, or lacks a disk, so that no guest can have written anything. */
+function cannotHaveRun(state: StateView, vm: VmRecord): boolean {
+  if (vm.status.startedAt !== undefined) return false
+  return vm.relocation !== undefined || unfinished(state, vm).some(isEmpty)
+}
+
+function abandon(draft: Draft, vm: VmRecord, cause: string): readonly [VmRecord, string] {
+  if (vm.spec.deletionProtection)
+    return [withoutRelocation(draft, vm), `${cause}; the clone has deletion protection and is kept`]
+  finishVmDeletion(draft, vm)
+  return [vm, `${cause}, so the clone was deleted`]
+}
+
+function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
+  if (!vm.relocation || !cannotHaveRun(draft.state, vm)) return { action: 'wait' }
+  const [record, message] = abandon(draft, vm, loss.message)
+  return { action: 'fail', record, message }
+}
+
+function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  if (!cannotHaveRun(draft.state, vm)) return undefined
+  finishVmDeletion(draft, vm)
+  return [vm]
+}

@@ -1,0 +1,121 @@
+/**
+ * Places a clone like a new VM. Its volumes start in the pools of their snapshots, so this plans
+ * where they move from there.
+ */
+import {
+  NO_RULES,
+  type VirtualMachineDisk,
+  type VirtualMachineSpec,
+  type Volume,
+} from '@keelson/shared/model'
+import { brokenVolumeRules } from '../../../placement/index.ts'
+import {
+  createTrialState,
+  type Draft,
+  type Relocation,
+  type StateView,
+  storedSchemaVersions,
+  type Write,
+} from '../../../state/index.ts'
+import { notPlaceable } from '../../common/refuse.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { transferProblem } from '../../storage/replica/transfer.ts'
+import { isReplicated } from '../../storage/volume/attach.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import type { VmFromVolumes } from '../vm/from-volumes.ts'
+import { needsPlacement } from '../vm/phase.ts'
+import { placeNewVm } from '../vm/place.ts'
+
+/**
+ * Undefined if the volumes in the draft stay where they are. Raises RESOURCE_EXHAUSTED if the
+ * clone is to start, or was given nodes or a class, and fits nowhere.
+ */
+export function planRelocation(
+  draft: Draft,
+  { labels, name, ownedVolumes, spec, tenant = '' }: VmFromVolumes,
+  isClassChosen: boolean,
+): Relocation | undefined {
+  const { stamp, state } = draft
+  // An older coordinator would start the VM before its disks have arrived.
+  if (storedSchemaVersions(state.cluster.get('info')).written < 20) return undefined
+  const { nodes } = spec.rules
+  const request = { name, labels, tenant, stamp }
+  const volumes = ownedVolumes.map((id) => draft.get('volume', id)!)
+  const isCompliant = (volume: Volume): boolean => brokenVolumeRules(state, volume).length === 0
+  const expected = expectedClones(state)
+  const withVolumes = withWrites(state, [...expected, ...draft.decision({}).writes])
+  const fitsInPlace = placeNewVm(withVolumes, request, spec).node !== ''
+  // A replicated volume ties its VM to no single node, so a second copy would gain little.
+  const canStay = (volume: Volume): boolean =>
+    isReplicated(volume) &&
+    isCompliant(volume) &&
+    (nodes.length === 0 || nodes.some((node) => isOn(volume, node)))
+  if (fitsInPlace && volumes.every(canStay)) return undefined
+  const placement = placeNewVm(
+    withWrites(state, expected),
+    request,
+    withNewVolumes(state, spec, volumes),
+  )
+  const { node, reserved, standbyNode } = placement
+  if (!reserved) {
+    const needsNode = !fitsInPlace && (needsPlacement(spec) || nodes.length > 0)
+    if (needsNode || (isClassChosen && !volumes.every(isCompliant)))
+      throw notPlaceable(placement.report)
+    return undefined
+  }
+  const replicas = volumes.flatMap((volume, index) =>
+    isOn(volume, node) && isCompliant(volume) && standbyNode === ''
+      ? []
+      : placement.volumes[index]!.map((place) => ({ volume: volume.meta.name, ...place })),
+  )
+  return fitsInPlace && replicas.length === 0 ? undefined : { node, reserved, replicas, moves: [] }
+}
+
+/** Whether the volume has a data replica on the node. */
+export function isOn(volume: Volume, node: string): boolean {
+  return dataReplicas(volume).some((replica) => replica.node === node)
+}
+
+/** Other clones that wait for their disks, as if they were placed already. */
+function expectedClones(state: StateView): Write[] {
+  return [...state.table('virtualMachine').values()].flatMap((vm): Write[] => {
+    if (!vm.relocation || !needsPlacement(vm.spec)) return []
+    const { node, reserved } = vm.relocation
+    const value = { ...vm, status: { ...vm.status, node, reserved } }
+    return state.nodes.has(node) ? [{ kind: 'virtualMachine', id: vm.meta.name, value }] : []
+  })
+}
+
+function withWrites(state: StateView, writes: readonly Write[]): StateView {
+  if (writes.length === 0) return state
+  const trial = createTrialState(state)
+  trial.apply(writes, state.revision + 1)
+  return trial
+}
+
+/** The spec as if the volumes had yet to be placed. */
+function withNewVolumes(
+  state: StateView,
+  spec: VirtualMachineSpec,
+  volumes: readonly Volume[],
+): VirtualMachineSpec {
+  const disks = spec.disks.map((disk): VirtualMachineDisk => {
+    const volume = volumes.find(({ meta }) => meta.name === volumeOf(disk))
+    if (!volume) return disk
+    const { rules: own = NO_RULES } = volume.spec
+    const rules = { ...own, excludedNodes: [...own.excludedNodes, ...unusableNodes(state, volume)] }
+    const newVolume = { name: volume.meta.name, keep: false, spec: { ...volume.spec, rules } }
+    return { ...disk, source: { type: 'NewVolume', newVolume } }
+  })
+  return { ...spec, disks }
+}
+
+/** A replica cannot change pools within its node, and an unreplicated one needs a transfer. */
+function unusableNodes(state: StateView, volume: Volume): string[] {
+  const misplaced = brokenVolumeRules(state, volume).flatMap(({ nodes }) => nodes)
+  if (isReplicated(volume)) return misplaced
+  const source = dataReplicas(volume)[0]!.node
+  const isUnreachable = (node: string): boolean =>
+    node !== source && [source, node].some((end) => transferProblem(state, end) !== undefined)
+  return [...misplaced, ...state.nodes.sortedIds().filter(isUnreachable)]
+}
