@@ -132,7 +132,10 @@ export const create = defineVerb({
     const json = CreateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
     if (response.migrationWarning) session.progress.note(`Warning: ${response.migrationWarning}`)
-    if (flags.dryRun) return session.print(placementView(`vm/${name}`, { json, report }))
+    if (flags.dryRun)
+      return session.print(
+        placementView(`vm/${name}`, { json, report, created: response.virtualMachine }),
+      )
     await session.print(rowView(vmKind, response.virtualMachine, json))
   },
 })

@@ -86,7 +86,11 @@ export const create = defineVerb({
     if (flags.dryRun) {
       const json = CreateVolumeResponse.toJSON(response)
       return session.print(
-        placementView(`volume/${name}`, { json, report: response.placementReport }),
+        placementView(`volume/${name}`, {
+          json,
+          report: response.placementReport,
+          created: response.volume,
+        }),
       )
     }
     const volume =

@@ -1,25 +1,28 @@
 /** Formats the placement result of a dry run for a volume or VM. */
-import type { NodeVerdict, PlacementReport } from '@keelson/shared/api'
+import type { NodeVerdict, ObjectMeta, PlacementReport } from '@keelson/shared/api'
 import { type Column, type Description, describe, toneOf, type View } from '../../output/index.ts'
 import { shownVerdicts } from '../verdicts.ts'
 
 /** What a dry run answered. */
 export interface DryRun {
   readonly json: unknown
-  /** Absent if nothing would be placed. */
+  /** Absent if nothing would be placed, and for tenants. */
   readonly report: PlacementReport | undefined
+  /** The result of a create request. It has no resource version unless it existed. */
+  readonly created?: { readonly meta?: ObjectMeta | undefined } | undefined
 }
 
 /** The outcome of a dry run: where it would go, and how every candidate fared. */
-export function placementView(subject: string, { json, report }: DryRun): View {
+export function placementView(subject: string, { created, json, report }: DryRun): View {
   return {
     json,
     names: [subject],
     human({ paint, wide }) {
-      if (report === undefined) return `${subject} exists with these parameters\n`
+      if (!report && created?.meta?.resourceVersion)
+        return `${subject} exists with these parameters\n`
       const description = describe(paint, wide)
-      description.line(report.summary)
-      describeReport(description, report)
+      description.line(report?.summary ?? `${subject} would ${created ? 'be created' : 'fit'}`)
+      if (report) describeReport(description, report)
       description.line('Dry run: nothing was changed.')
       return description.text()
     },

@@ -4,12 +4,16 @@ import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
+/** A device with these fields. */
+export function item(fields: Readonly<Record<string, string | number>>): string {
+  const elements = Object.entries(fields).map(
+    ([name, value]) => `<rasd:${name}>${value}</rasd:${name}>`,
+  )
+  return `<Item>${elements.join('')}</Item>`
+}
+
 /** A VM with 1 vCPU, 128 MiB, one interface, "disk.vmdk" and an empty disk of 8 MiB. */
 export function descriptor(capacityMib: number, settings = ''): string {
-  const item = (fields: Readonly<Record<string, string | number>>): string =>
-    `<Item>${Object.entries(fields)
-      .map(([name, value]) => `<rasd:${name}>${value}</rasd:${name}>`)
-      .join('')}</Item>`
   const disk = (id: string, address: number): string =>
     item({ AddressOnParent: address, HostResource: `ovf:/disk/${id}`, Parent: 3, ResourceType: 17 })
   const mib = 'byte * 2^20'

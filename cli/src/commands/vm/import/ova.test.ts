@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { readChunk } from '../../image/upload.ts'
-import { descriptor, packOva } from './fixture.ts'
-import { readOva } from './ova.ts'
+import { descriptor, item, packOva } from './fixture.ts'
+import { type Ova, type OvaChoices, readOva } from './ova.ts'
 import { parseOvf } from './ovf.ts'
 
 const MIB = 2 ** 20
@@ -38,8 +38,12 @@ it('reads the hardware, with the disks in the order of their addresses', () => {
     firmware: 'bios',
     isWindows: false,
     hasTpm: false,
-    disks: [{ capacityBytes: 32 * MIB, href: 'disk.vmdk' }, { capacityBytes: 8 * MIB }],
-    unusedDisks: [],
+    disks: [
+      { address: 'scsi0:0', isCd: false, capacityBytes: 32 * MIB, href: 'disk.vmdk' },
+      { address: 'scsi0:1', isCd: false, capacityBytes: 8 * MIB },
+    ],
+    options: [],
+    omissions: [],
     networks: ['VM Network'],
   })
 })
@@ -57,9 +61,87 @@ it.each([
   [{ isWindows: false }, OVF.replace('debian12', 'darwin19')],
   [{ memoryBytes: 128 * MIB }, OVF.replace('>byte * 2^20<', '>MegaBytes<')],
   [{ vcpus: 8 }, descriptor(32, OPTIONS + cpus('s', 2) + cpus('m l', 8))],
-  [{ unusedDisks: ['scratch'] }, OVF.replace('>17<', '>15<')],
+  [{ omissions: ['unattached disks left out: system'] }, OVF.replaceAll('>17<', '>24<')],
 ])('finds %j', (expected, xml) => {
   expect(parseOvf(xml)).toMatchObject(expected)
+})
+
+it('reads the chosen deployment option', () => {
+  const xml = descriptor(32, OPTIONS + cpus('s', 2) + cpus('l', 8))
+  expect(parseOvf(xml, 's').vcpus).toBe(2)
+  expect(() => parseOvf(xml, 'xl')).toThrow('it has l, s')
+})
+
+it('reads OVF 0.9 like OVF 1', () => {
+  const old = OVF.replace(/<(\w+Section)/g, '<Section xsi:type="ovf:$1_Type"')
+    .replace(/<\/\w+Section>/g, '</Section>')
+    .replace('<VirtualSystem', '<Content xsi:type="ovf:VirtualSystem_Type"')
+    .replace('</VirtualSystem', '</Content')
+    .replaceAll('InstanceID', 'InstanceId')
+  expect(parseOvf(old)).toEqual(parseOvf(OVF))
+})
+
+const setting = (key: string, value: string): string =>
+  `<vmw:ExtraConfig vmw:key="${key}" vmw:value="${value}"/>`
+
+/** Lists a second controller first, with a blank disk, and adds a CD. */
+function appliance(extra = ''): string {
+  const size = { VirtualQuantity: 5, AllocationUnits: 'byte*1024*1024' }
+  const devices = [
+    item({ InstanceID: 20, ResourceType: 6, Address: 1 }),
+    item({ InstanceID: 21, ResourceType: 17, Parent: 20, ...size }),
+    item({ InstanceID: 22, ResourceType: 5, Address: 0 }),
+    item({ InstanceID: 23, ResourceType: 15, Parent: 22, HostResource: 'ovf:/file/cd' }),
+    item({ InstanceID: 24, ResourceType: 15, Parent: 22, AddressOnParent: 1 }),
+  ]
+  return descriptor(32, extra)
+    .replace('<Item>', `${devices.join('')}<Item>`)
+    .replace('<File', '<File ovf:id="cd" ovf:href="setup.iso"/><File')
+}
+
+it.each([
+  ['scsi0:0 scsi0:1 scsi1:0 ide0:0', ''],
+  ['scsi0:0 scsi0:1 scsi1:0 ide0:0', '<Order position="1" device="HardDisk"/>'],
+  ['scsi1:0 scsi0:0 scsi0:1 ide0:0', '<vmw:BootOrderSection vmw:instanceId="21" vmw:type="disk"/>'],
+  ['ide0:0 scsi0:0 scsi0:1 scsi1:0', '<vmw:BootOrderSection vmw:type="cdrom"/>'],
+  ['scsi0:1 scsi1:0 scsi0:0 ide0:0', setting('bios.hddOrder', 'SCSI0:1, scsi1:0')],
+  ['ide0:0 scsi0:0 scsi0:1 scsi1:0', setting('bios.bootOrder', 'cdrom,hdd')],
+  [
+    'ide0:0 scsi0:0 scsi0:1 scsi1:0',
+    '<Order position="2" device="HardDisk"/><Order position="1" device="DVD"/>',
+  ],
+])('boots in the order %s with %j', (order, extra) => {
+  const { disks } = parseOvf(appliance(extra))
+  expect(disks.map(({ address }) => address)).toEqual(order.split(' '))
+})
+
+it('imports CDs and blank disks, and follows the choices of the user', async () => {
+  async function read(iso: string, choices?: OvaChoices): Promise<Ova> {
+    await using file = await open(pack({ 'vm.ovf': appliance(), [iso]: 'iso' }))
+    const { size: sizeBytes } = await file.stat()
+    return await readOva({ name: 'vm.ova', file, startBytes: 0, sizeBytes }, choices)
+  }
+  const { disks } = await read('setup.iso', { bootDisk: 'scsi1:0' })
+  expect(disks.map(({ capacityBytes }) => capacityBytes)).toEqual([5 * MIB, 32 * MIB, 8 * MIB, 3])
+  for (const ova of [await read('other.iso'), await read('setup.iso', { skipCds: true })]) {
+    expect(ova.disks).toHaveLength(3)
+    expect(ova.omissions).toEqual([expect.stringContaining('CD images left out: setup.iso')])
+  }
+  await expect(read('setup.iso', { bootDisk: 'sata0:0' })).rejects.toThrow('has no disk at')
+})
+
+it.each([
+  ['OVF properties left out: password;', '<Property ovf:key="password" ovf:value="secret"/>'],
+  ['NVRAM left out: vm.nvram', '<File ovf:id="vars" ovf:href="vm.nvram"/>'],
+  ['files left out: notes.txt', '<File ovf:id="notes" ovf:href="notes.txt"/>'],
+  ['devices left out: serial port', item({ ResourceType: 21 })],
+  ['devices left out: GPU', item({ ResourceType: 1, ElementName: 'GPU' })],
+  ['00:50:56:00:00:01', item({ ResourceType: 10, Address: '00:50:56:00:00:01' })],
+  ['2 cores per socket', item({ ResourceType: 3, CoresPerSocket: 2 })],
+  ['nested virtualization', setting('nestedHVEnabled', 'TRUE')],
+  ['network boot', setting('bios.bootOrder', 'ethernet0,hdd')],
+])('warns: %s', (warning, extra) => {
+  expect(parseOvf(descriptor(32, extra)).omissions).toEqual([expect.stringContaining(warning)])
 })
 
 it.each(['gnu', 'pax'])('finds a disk with a long name in a %s archive', async (format) => {

@@ -1,9 +1,25 @@
-/** Reads the virtual hardware from an OVF 1 or 2 descriptor of VMware or VirtualBox. */
-import { KeelsonError } from '@keelson/shared/errors'
-import { parseXml, XmlElement } from '@rgrove/parse-xml'
+/** Reads the virtual hardware from an OVF 0.9, 1 or 2 descriptor of VMware or VirtualBox. */
+import type { XmlElement } from '@rgrove/parse-xml'
+import { type Drive, drivesInBootOrder } from './boot-order.ts'
+import { type Device, deploymentOptions, devicesOfOption, readDevices } from './devices.ts'
+import { leftOut, omissionsOf } from './omissions.ts'
+import {
+  attribute,
+  field,
+  find,
+  parseEnvelope,
+  quantity,
+  refuse,
+  settingsOf,
+  unitBytes,
+} from './xml.ts'
 
-/** A hard disk. */
+/** A hard disk or CD. */
 export interface OvfDisk {
+  /** Such as "scsi0:1". */
+  readonly address: string
+  readonly isCd: boolean
+  /** 0 for a CD, which has the size of its file. */
   readonly capacityBytes: number
   /** Undefined for an empty disk. */
   readonly href: string | undefined
@@ -16,183 +32,134 @@ export interface OvfSystem {
   readonly firmware: 'bios' | 'uefi' | 'uefi-secure-boot'
   readonly isWindows: boolean
   readonly hasTpm: boolean
-  /** By controller and address. */
+  /** In boot order. */
   readonly disks: readonly OvfDisk[]
-  /** IDs of declared disks that are not among them. */
-  readonly unusedDisks: readonly string[]
   /** The network of each interface. */
   readonly networks: readonly string[]
+  /** The IDs of the deployment options, with the default first. */
+  readonly options: readonly string[]
+  /** Warnings about what the import leaves out. */
+  readonly omissions: readonly string[]
 }
 
-/** CIM resource types. */
-const TYPES = { cpu: '3', memory: '4', ethernet: '10', disk: '17', logicalDisk: '31' } as const
-const MAX_ITEMS = 500
+/** Elements by their IDs. */
+type Declared = Readonly<Record<'disks' | 'files' | 'properties', ReadonlyMap<string, XmlElement>>>
 
-/** Raises INVALID_ARGUMENT for a descriptor that is invalid or unsupported. */
-export function parseOvf(xml: string): OvfSystem {
+/** Raises INVALID_ARGUMENT for a descriptor that is invalid or unsupported, or lacks `option`. */
+export function parseOvf(xml: string, option?: string): OvfSystem {
   const envelope = parseEnvelope(xml)
   const systems = find(envelope, 'VirtualSystem')
   const [system] = systems
   if (!system || systems.length > 1)
     refuse(`describes ${systems.length} VMs`, 'export each VM as an OVA of its own')
-  const items = hardwareItems(envelope, system)
-  const ofType = (...types: string[]): XmlElement[] =>
-    items.filter((item) => types.includes(field(item, 'ResourceType')))
-  const [cpu] = ofType(TYPES.cpu)
-  const [memory] = ofType(TYPES.memory)
-  const controllerIds = items.map((item) => field(item, 'InstanceID'))
-  const controllerOf = (item: XmlElement): number => controllerIds.indexOf(field(item, 'Parent'))
-  const addressOf = (item: XmlElement): number => Number(field(item, 'AddressOnParent'))
+  const options = deploymentOptions(envelope)
+  if (option !== undefined && !options.includes(option))
+    refuse(`has no deployment option "${option}"; it has ${options.join(', ') || 'none'}`)
+  const all = readDevices(system)
+  const devices = devicesOfOption(all, option ?? options[0] ?? '')
+  const itemsOf = (kind: Device['kind']): XmlElement[] =>
+    devices.filter((one) => one.kind === kind).map(({ item }) => item)
+  const [cpu] = itemsOf('cpu')
+  const [memory] = itemsOf('memory')
   const [os] = find(system, 'OperatingSystemSection')
-  const declared = {
-    disks: find(envelope, 'Disk'),
-    files: find(envelope, 'File'),
-    properties: find(envelope, 'Property'),
-  }
-  const diskIds = ofType(TYPES.disk, TYPES.logicalDisk)
-    .toSorted((a, b) => controllerOf(a) - controllerOf(b) || addressOf(a) - addressOf(b))
-    .map((item) => field(item, 'HostResource').split('/').at(-1)!)
+  const declared = declaredIn(envelope)
   return {
     vcpus: cpu ? quantity('CPU count', field(cpu, 'VirtualQuantity'), 1) : 0,
-    memoryBytes: memory
-      ? quantity(
-          'memory size',
-          field(memory, 'VirtualQuantity'),
-          unitBytes(field(memory, 'AllocationUnits') || 'MB'),
-        )
-      : 0,
+    memoryBytes: memory ? itemBytes('memory size', memory, 'MB') : 0,
     firmware: firmwareOf(system),
     isWindows: /^win/i.test(attribute(os, 'osType')) || /windows/i.test(os?.text ?? ''),
-    hasTpm: items.some((item) => field(item, 'ResourceSubType') === 'vmware.vtpm'),
-    disks: diskIds.map((id) => diskOf(id, declared)),
-    unusedDisks: declared.disks
-      .map((disk) => attribute(disk, 'diskId'))
-      .filter((id) => !diskIds.includes(id)),
-    networks: ofType(TYPES.ethernet).map((item) => field(item, 'Connection')),
+    hasTpm: itemsOf('tpm').length > 0,
+    disks: drivesInBootOrder(system, devices).flatMap((drive) =>
+      drive.kind === 'cd' ? (cdOf(drive, declared) ?? []) : diskOf(drive, declared),
+    ),
+    networks: itemsOf('ethernet').map((item) => field(item, 'Connection')),
+    options,
+    omissions: [...unusedMedia(system, all, declared), ...omissionsOf(envelope, system, devices)],
   }
 }
 
-/** The parser loads no DTD and expands no custom entity. */
-function parseEnvelope(xml: string): XmlElement {
-  try {
-    return parseXml(xml).root!
-  } catch (error) {
-    return refuse(`is not valid XML: ${(error as Error).message.split('\n')[0]}`)
+function declaredIn(envelope: XmlElement): Declared {
+  const byId = (name: string, id: string): ReadonlyMap<string, XmlElement> =>
+    new Map(
+      find(envelope, name)
+        .toReversed()
+        .map((one) => [attribute(one, id), one]),
+    )
+  return {
+    disks: byId('Disk', 'diskId'),
+    files: byId('File', 'id'),
+    properties: byId('Property', 'key'),
   }
 }
 
-/** The devices of the default deployment configuration. */
-function hardwareItems(envelope: XmlElement, system: XmlElement): readonly XmlElement[] {
-  const [hardware] = find(system, 'VirtualHardwareSection')
-  if (!hardware) refuse('has no VirtualHardwareSection', 'export the VM as OVF 1.0 or later')
-  const options = find(envelope, 'DeploymentOptionSection').flatMap((one) =>
-    find(one, 'Configuration'),
-  )
-  const chosen = options.find((one) => /^(true|1)$/.test(attribute(one, 'default'))) ?? options[0]
-  const items = find(hardware, 'Item', 'StorageItem', 'EthernetPortItem').filter(
-    (item) => !/^(min|max)$/.test(attribute(item, 'bound')),
-  )
-  if (items.length > MAX_ITEMS) refuse(`has more than ${MAX_ITEMS} devices`)
-  const isGeneral = (item: XmlElement): boolean => attribute(item, 'configuration') === ''
-  const specific = items.filter(
-    (item) =>
-      !isGeneral(item) &&
-      attribute(item, 'configuration').split(' ').includes(attribute(chosen, 'id')),
-  )
-  const overridden = new Set(specific.map((item) => field(item, 'InstanceID')))
-  return items.filter((item) =>
-    isGeneral(item) ? !overridden.has(field(item, 'InstanceID')) : specific.includes(item),
-  )
+function itemBytes(what: string, item: XmlElement, defaultUnit: string): number {
+  const unit = unitBytes(field(item, 'AllocationUnits') || defaultUnit)
+  return quantity(what, field(item, 'VirtualQuantity'), unit)
 }
 
-function diskOf(
-  id: string,
-  {
-    disks,
-    files,
-    properties,
-  }: Readonly<Record<'disks' | 'files' | 'properties', readonly XmlElement[]>>,
-): OvfDisk {
-  const disk = disks.find((one) => attribute(one, 'diskId') === id)
-  if (!disk) refuse(`does not declare the disk "${id}"`)
+function diskOf({ address, item, medium: id }: Drive, declared: Declared): OvfDisk {
+  const empty = { address, isCd: false, href: undefined }
+  if (id === '')
+    return { ...empty, capacityBytes: itemBytes(`capacity of disk ${address}`, item, 'byte') }
+  const disk = declared.disks.get(id) ?? refuse(`does not declare the disk "${id}"`)
   if (attribute(disk, 'parentRef'))
     refuse(`has a parent for disk "${id}"`, 'consolidate the snapshots and export the VM again')
   const unit = unitBytes(attribute(disk, 'capacityAllocationUnits') || 'byte')
   const capacity = attribute(disk, 'capacity').replace(/^\$\{(.*)\}$/, (_, key) =>
-    attribute(
-      properties.find((one) => attribute(one, 'key') === key),
-      'value',
-    ),
+    attribute(declared.properties.get(key), 'value'),
   )
   const capacityBytes = quantity(`capacity of disk "${id}"`, capacity, unit)
   const fileRef = attribute(disk, 'fileRef')
-  if (fileRef === '') return { capacityBytes, href: undefined }
-  const file = files.find((one) => attribute(one, 'id') === fileRef)
-  if (!file) refuse(`does not declare the file "${fileRef}"`)
+  if (fileRef === '') return { ...empty, capacityBytes }
+  const file = declared.files.get(fileRef) ?? refuse(`does not declare the file "${fileRef}"`)
   if (attribute(file, 'chunkSize'))
     refuse(`splits disk "${id}" into chunks`, 'export the VM again without a chunk size')
-  return { capacityBytes, href: attribute(file, 'href') }
+  return { ...empty, capacityBytes, href: attribute(file, 'href') }
+}
+
+/** Undefined for an empty drive. VirtualBox declares a CD image as a disk. */
+function cdOf({ address, medium }: Drive, { disks, files }: Declared): OvfDisk | undefined {
+  if (medium === '') return undefined
+  const file = files.get(medium) ?? files.get(attribute(disks.get(medium), 'fileRef'))
+  return { address, isCd: true, capacityBytes: 0, href: attribute(file, 'href') || medium }
+}
+
+/** Warnings for the disks and files that no drive of any deployment option uses. */
+function unusedMedia(
+  system: XmlElement,
+  devices: readonly Device[],
+  { disks, files }: Declared,
+): readonly string[] {
+  const drives = devices.filter(({ kind }) => kind === 'disk' || kind === 'cd')
+  const used = new Set(drives.map(({ medium }) => medium))
+  const diskFiles = new Set([...disks.values()].map((disk) => attribute(disk, 'fileRef')))
+  const unused = [...files.keys()].filter((id) => !used.has(id) && !diskFiles.has(id))
+  const unattached = [...disks.keys()].filter(
+    (id) => !used.has(id) && attribute(disks.get(id), 'fileRef') !== '',
+  )
+  const hrefOf = (id: string): string => attribute(files.get(id), 'href')
+  const setting = settingsOf(system).get('nvram')
+  const isNvram = (id: string): boolean =>
+    /\.nvram$/i.test(hrefOf(id)) || setting === `ovf:/file/${id.toLowerCase()}`
+  return [
+    ...leftOut('unattached disks', unattached),
+    ...leftOut(
+      'NVRAM',
+      unused.filter(isNvram).map(hrefOf),
+      '; the VM starts with default firmware settings and UEFI variables',
+    ),
+    ...leftOut('files', unused.filter((id) => !isNvram(id)).map(hrefOf)),
+  ]
 }
 
 function firmwareOf(system: XmlElement): OvfSystem['firmware'] {
-  const settings = find(system, 'Config', 'ExtraConfig').map(
-    (one) => `${attribute(one, 'key')}=${attribute(one, 'value').toLowerCase()}`,
-  )
+  const settings = settingsOf(system)
   const isEfi =
-    settings.includes('firmware=efi') ||
+    settings.get('firmware') === 'efi' ||
     attribute(find(system, 'Firmware')[0], 'type').startsWith('EFI')
   if (!isEfi) return 'bios'
-  return settings.some((one) => /secureBoot\.?enabled=true$/i.test(one))
-    ? 'uefi-secure-boot'
-    : 'uefi'
-}
-
-/** Of "byte * 2^20", "MegaBytes" or "MB". */
-function unitBytes(unit: string): number {
-  const text = unit.replaceAll(' ', '').toLowerCase()
-  const [isByte, base = '1', exponent = '1'] = /^bytes?(?:\*(\d+)(?:\^(\d+))?)?$/.exec(text) ?? []
-  if (isByte) return Number(base) ** Number(exponent)
-  if (!/^([kmgt]b|(kilo|mega|giga|tera)bytes?)$/.test(text))
-    refuse(`has the unknown unit "${unit}"`)
-  return 1024 ** ('kmgt'.indexOf(text[0]!) + 1)
-}
-
-function quantity(what: string, text: string, unit: number): number {
-  const value = Number(text) * unit
-  if (!Number.isSafeInteger(value) || value <= 0) refuse(`has an invalid ${what}: "${text}"`)
-  return value
-}
-
-/** Exporters choose their own namespace prefixes. */
-function withoutPrefix(name: string): string {
-  return name.slice(name.indexOf(':') + 1)
-}
-
-/** The outermost descendants with one of the names, in document order. */
-function find(parent: XmlElement, ...names: string[]): XmlElement[] {
-  const found: XmlElement[] = []
-  const stack = parent.children.toReversed()
-  for (let node = stack.pop(); node; node = stack.pop()) {
-    if (!(node instanceof XmlElement)) continue
-    if (names.includes(withoutPrefix(node.name))) found.push(node)
-    else for (const child of node.children.toReversed()) stack.push(child)
-  }
-  return found
-}
-
-function field(item: XmlElement, name: string): string {
-  return find(item, name)[0]?.text.trim() ?? ''
-}
-
-function attribute(element: XmlElement | undefined, name: string): string {
-  return (
-    Object.entries(element?.attributes ?? {}).find(([key]) => withoutPrefix(key) === name)?.[1] ??
-    ''
+  const isSecure = [...settings].some(
+    ([key, value]) => /secureboot\.?enabled$/.test(key) && value === 'true',
   )
-}
-
-function refuse(problem: string, ...details: string[]): never {
-  throw new KeelsonError('INVALID_ARGUMENT', `the OVF descriptor ${problem.slice(0, 300)}`, {
-    details,
-  })
+  return isSecure ? 'uefi-secure-boot' : 'uefi'
 }

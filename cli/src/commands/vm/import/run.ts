@@ -5,6 +5,7 @@
 import { open } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import {
+  type CloudInit,
   CreateVirtualMachineResponse,
   ListOperationsRequest,
   OperationKind,
@@ -17,12 +18,13 @@ import { formatSize, localName, qualifiedName, scopeOf } from '@keelson/shared/m
 import { usageError } from '../../../errors/index.ts'
 import { requireResponseField, rowView } from '../../../resource/index.ts'
 import type { Session } from '../../../verb/index.ts'
+import { cloudInitOf } from '../../cloud-init/index.ts'
 import { verifiedSha256 } from '../../image/upload.ts'
 import { waitForOperation } from '../../operation/index.ts'
 import { placementView } from '../../volume/index.ts'
 import { vmKind } from '../kind.ts'
 import { type Ova, readOva } from './ova.ts'
-import { type DiskSource, type ImportFlags, importedSpec, wholeMib } from './spec.ts'
+import { type DiskSource, diskName, type ImportFlags, importedSpec, wholeMib } from './spec.ts'
 import {
   type ImportTarget,
   planImage,
@@ -38,7 +40,11 @@ interface Import {
   readonly vm: ImportTarget
   readonly ova: Ova
   readonly flags: ImportFlags
+  readonly cloudInit: CloudInit | undefined
 }
+
+/** A CD image can be compressed, and has no declared capacity. This fits a dual-layer DVD. */
+const MAX_CD_BYTES = 2 ** 33
 
 /** By the position of the disk; undefined for an empty disk. */
 type DiskImages = readonly (StagedImage | undefined)[]
@@ -52,15 +58,18 @@ export async function runImport(session: Session, name: string, flags: ImportFla
   )
   const stats = await file.stat()
   if (!stats.isFile()) throw usageError(`--from ${flags.from} is not a regular file`)
-  const ova = await readOva({ name: flags.from, file, startBytes: 0, sizeBytes: stats.size })
+  const ova = await readOva({ name: flags.from, file, startBytes: 0, sizeBytes: stats.size }, flags)
   await verifiedSha256(session, ova.descriptor, ova.descriptor.checksums)
-  const job: Import = { session, ova, flags, vm: { name, tenant: flags.tenant ?? scopeOf(name) } }
+  const cloudInit = await cloudInitOf(session.terminal.directory, flags)
+  const vm: ImportTarget = { name, tenant: flags.tenant ?? scopeOf(name) }
+  const job: Import = { session, ova, flags, cloudInit, vm }
   describe(job)
   const empty = ova.disks.map(({ capacityBytes }) => ({ sizeBytes: capacityBytes }))
   if (flags.dryRun) {
     const response = await createVm(job, empty, true)
     const json = CreateVirtualMachineResponse.toJSON(response)
-    return session.print(placementView(`vm/${name}`, { json, report: response.placementReport }))
+    const { placementReport: report, virtualMachine } = response
+    return session.print(placementView(`vm/${name}`, { json, report, created: virtualMachine }))
   }
   const conflict = await createVm(job, empty, true).then(
     () => undefined,
@@ -90,22 +99,38 @@ function describe({ flags, ova, session: { progress } }: Import): void {
   progress.note(
     `${flags.from}: vCPUs ${ova.vcpus}, memory ${formatSize(ova.memoryBytes)}, firmware ${ova.firmware}, disks ${disks || 'none'}`,
   )
+  if (ova.disks.length > 1) {
+    const order = ova.disks.map(({ address }, index) => `${diskName(ova, index)} (${address})`)
+    progress.note(`boot order: ${order.join(', ')}; change it with --boot-disk`)
+  }
+  if (ova.options.length > 1 && flags.deploymentOption === undefined) {
+    const [chosen, ...others] = ova.options
+    progress.note(`using "${chosen}"; --deployment-option also takes ${others.join(', ')}`)
+  }
   for (const network of ova.networks.slice(flags.network.length))
     progress.warn(`the interface on "${network}" is left out; add a --network for it`)
-  for (const id of ova.unusedDisks)
-    progress.warn(`disk "${id}" is left out: it is not a hard disk of the VM`)
+  for (const omission of ova.omissions) progress.warn(omission)
   if (ova.hasTpm)
     progress.warn('the VM gets an empty TPM; encrypted disks need their recovery keys')
 }
 
 async function createVm(
-  { flags, ova, session, vm }: Import,
+  { cloudInit, flags, ova, session, vm }: Import,
   sources: readonly DiskSource[],
   dryRun: boolean,
 ): Promise<CreateVirtualMachineResponse> {
-  const spec = importedSpec(ova, flags, sources)
+  const spec = importedSpec(ova, flags, sources, cloudInit)
   const client = await session.client()
-  return client.call(createVirtualMachine, { ...vm, spec, labels: { ...flags.label }, dryRun })
+  return client.call(createVirtualMachine, {
+    ...vm,
+    spec,
+    labels: { ...flags.label },
+    dryRun,
+    // An imported guest is already configured, and may still have its old addresses.
+    noDefaultNetwork: true,
+    noDefaultCloudInit: true,
+    noSavedKeys: true,
+  })
 }
 
 async function getVm({ session, vm }: Import): Promise<VirtualMachine> {
@@ -119,8 +144,9 @@ async function getVm({ session, vm }: Import): Promise<VirtualMachine> {
 
 async function planImages({ flags, ova, session, vm }: Import): Promise<DiskImages> {
   const images: (StagedImage | undefined)[] = []
-  for (const { capacityBytes, content } of ova.disks) {
-    const limitBytes = Number(flags.maxDiskSize ?? wholeMib(capacityBytes))
+  for (const { capacityBytes, content, isCd } of ova.disks) {
+    const declaredBytes = Math.max(capacityBytes, isCd ? MAX_CD_BYTES : 0)
+    const limitBytes = Number(flags.maxDiskSize ?? wholeMib(declaredBytes))
     images.push(content && (await planImage(session, vm, content, limitBytes)))
   }
   return images
@@ -164,6 +190,8 @@ async function waitForDisks(session: Session, { meta, status }: VirtualMachine):
     const request = ListOperationsRequest.fromPartial({ subject })
     const { operations } = await client.call(OperationServiceService.listOperations, request)
     const copy = operations.find(({ kind }) => kind === OperationKind.OPERATION_KIND_VOLUME_CLONE)
-    if (copy?.meta) await waitForOperation(session, copy.meta.name)
+    // An older operation belongs to an earlier volume of this name.
+    if (copy?.meta && Number(copy.meta.createdAt) >= Number(meta?.createdAt))
+      await waitForOperation(session, copy.meta.name)
   }
 }

@@ -1,11 +1,14 @@
 /** Builds an imported VM's spec from the OVA's hardware and the flags that override it. */
 import {
+  type CloudInit,
   Firmware,
   InterfaceModel,
   RunPolicy,
+  VirtualMachineDisk,
   VirtualMachineSpec,
   VolumeSpec,
 } from '@keelson/shared/api'
+import { copyFields } from '@keelson/shared/copies'
 import { alignUp } from '@keelson/shared/model'
 import { usageError } from '../../../errors/index.ts'
 import {
@@ -20,8 +23,8 @@ import {
   toggle,
   wholeNumber,
 } from '../../../verb/index.ts'
+import { cloudInitFlags } from '../../cloud-init/index.ts'
 import {
-  disksOf,
   GUEST_SYSTEMS,
   guestOs,
   interfacesOf,
@@ -33,10 +36,13 @@ import type { Ova } from './ova.ts'
 /** The flags of `vm import`. */
 export const importFlags = {
   from: required(text('file', 'OVA file to import', { complete: 'file' })),
+  deploymentOption: text('id', "deployment option of the OVA (default: the OVA's default)"),
   cpu: wholeNumber('count', 'number of vCPUs (default: from the OVA)', [1, 1024]),
   memory: sizeBytes('memory size (default: from the OVA)'),
   firmware: choice(['bios', 'uefi', 'uefi-secure-boot'], 'boot firmware (default: from the OVA)'),
   guestOs,
+  bootDisk: text('address', 'disk or CD to boot from, such as scsi0:1 (default: from the OVA)'),
+  skipCds: toggle('do not import CD images'),
   diskBus: choice(
     ['virtio', 'scsi', 'sata'],
     'bus of all disks (default: sata for Windows, otherwise virtio)',
@@ -46,6 +52,7 @@ export const importFlags = {
     'model of all interfaces (default: e1000e for Windows, otherwise virtio)',
   ),
   network,
+  ...cloudInitFlags,
   class: text('name', 'storage class of the volumes', { complete: 'class' }),
   pool: text('name', 'use only pools with this name', { complete: 'pool' }),
   replicas: wholeNumber('count', 'number of replicas of each volume', [1, 8]),
@@ -81,11 +88,12 @@ export function wholeMib(bytes: number): number {
   return alignUp(bytes, 2 ** 20)
 }
 
-/** The VM gets no cloud-init data, so the guest keeps its identity. */
+/** Without cloud-init data, the guest keeps its identity. */
 export function importedSpec(
   ova: Ova,
   flags: ImportFlags,
   sources: readonly DiskSource[],
+  cloudInit: CloudInit | undefined,
 ): VirtualMachineSpec {
   const vcpus = flags.cpu ?? ova.vcpus
   const memoryBytes = flags.memory ?? BigInt(wholeMib(ova.memoryBytes))
@@ -95,27 +103,50 @@ export function importedSpec(
   const bus = parseBus(flags.diskBus ?? (isWindows ? 'sata' : 'virtio'))
   const isEmulated = flags.nicModel ? flags.nicModel === 'e1000e' : isWindows
   const model = isEmulated ? InterfaceModel.INTERFACE_MODEL_E1000E : undefined
-  const disks = sources.map((source) => {
-    const spec = VolumeSpec.fromPartial({
-      image: source.image,
-      sizeBytes: BigInt(wholeMib(source.sizeBytes)),
-      storageClass: flags.class ?? '',
-      pool: flags.pool ?? '',
-      replicas: flags.replicas ?? 0,
-    })
-    return { name: '', keep: false, bus, spec }
+  const compute = copyFields('ComputeDemand', 'import', {
+    vcpus,
+    memoryBytes,
+    firmware: FIRMWARE[flags.firmware ?? ova.firmware],
+    tpm: ova.hasTpm,
+    guestOs: isWindows ? GUEST_SYSTEMS.windows : undefined,
   })
-  return VirtualMachineSpec.fromPartial({
+  const disks = ova.disks.map(({ isCd }, index) =>
+    copyFields('VirtualMachineDisk', 'import', VirtualMachineDisk.fromPartial({ readOnly: isCd }), {
+      name: diskName(ova, index),
+      // The guest sees a read-only SATA disk as a CD.
+      bus: isCd ? parseBus('sata') : bus,
+      source: {
+        $case: 'newVolume',
+        value: { name: '', keep: false, spec: volumeSpec(flags, sources[index]!) },
+      },
+    }),
+  )
+  const described = VirtualMachineSpec.fromPartial({ compute, disks })
+  const requested = VirtualMachineSpec.fromPartial({
     runPolicy: flags.start ? RunPolicy.RUN_POLICY_UNSPECIFIED : RunPolicy.RUN_POLICY_HALTED,
-    compute: {
-      vcpus,
-      memoryBytes,
-      firmware: FIRMWARE[flags.firmware ?? ova.firmware],
-      tpm: ova.hasTpm,
-      guestOs: isWindows ? GUEST_SYSTEMS.windows : undefined,
-    },
     rules: { nodes: [...flags.node] },
-    disks: disksOf(disks, []),
     interfaces: interfacesOf(flags.network.map((one) => ({ model, ...one }))),
+    cloudInit,
+  })
+  return VirtualMachineSpec.fromPartial(
+    copyFields('VirtualMachineSpec', 'import', described, requested),
+  )
+}
+
+/** Hard disks are "root", "disk1" and so on, and CDs "cd", "cd1". */
+export function diskName({ disks }: Ova, index: number): string {
+  const { isCd } = disks[index]!
+  const earlier = disks.slice(0, index).filter((one) => one.isCd === isCd).length
+  if (isCd) return `cd${earlier || ''}`
+  return earlier === 0 ? 'root' : `disk${earlier}`
+}
+
+function volumeSpec(flags: ImportFlags, source: DiskSource): VolumeSpec {
+  const described = VolumeSpec.fromPartial({ sizeBytes: BigInt(wholeMib(source.sizeBytes)) })
+  return copyFields('VolumeSpec', 'import', described, {
+    image: source.image,
+    storageClass: flags.class,
+    pool: flags.pool,
+    replicas: flags.replicas,
   })
 }
