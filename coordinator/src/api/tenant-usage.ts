@@ -8,6 +8,7 @@ import { isWithin } from '@keelson/shared/model'
 import { usageRows } from '../kinds/index.ts'
 import { requireReadAccess } from './authorization.ts'
 import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
+import { tenantOf } from './tenancy/index.ts'
 import type { CurrentTerm } from './term.ts'
 
 const DAY = /^\d{4}-\d{2}-\d{2}$/
@@ -31,7 +32,10 @@ export function tenantUsageHandlers(
       const limit = pageSize(asked, DEFAULT_ROWS)
       const rows = []
       let nextPageToken = ''
+      const createdAt = (name = ''): number =>
+        pipeline.state.table('tenant').get(name)?.meta.createdAt ?? 0
       const query = {
+        since: Math.max(createdAt(tenant), createdAt(tenantOf(context))),
         fromDay,
         toDay: toDay || '9999',
         isMeant: (name: string) => isWithin(name, tenant),

@@ -9,7 +9,6 @@ import { decideAdvanceSchedule } from './backups/schedule/index.ts'
 import { refuseAllocations } from './cluster/recovery/allocations.ts'
 import { enforceIsolation } from './cluster/tenant/isolation.ts'
 import { enforceQuotas } from './cluster/tenant/quota.ts'
-import { decideDeleteTenant } from './cluster/tenant/tenant.ts'
 import { withUsageCounted } from './cluster/tenant/usage.ts'
 import type { Command, CommandOf, Decision } from './common/command.ts'
 import { enforceProtection } from './common/protection.ts'
@@ -18,9 +17,10 @@ import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
 import { decideCleanUpLostNode, decideDeleteEmptyNode } from './node-removal.ts'
 import { decideRecordObserved } from './observed.ts'
-import { objectsBlockingDeletion, withOwners } from './ownership.ts'
+import { withOwners } from './ownership.ts'
 import { decideSetDeletionProtection } from './protect.ts'
 import { KINDS } from './registry.ts'
+import { decideRemoveTenant } from './tenant-removal.ts'
 import { enforceUniqueNames } from './unique-names.ts'
 
 /** What concerns every kind. */
@@ -28,8 +28,7 @@ const EVERY = {
   AdvanceSchedule: (state: StateView, command: CommandOf<'AdvanceSchedule'>): Decision =>
     decideAdvanceSchedule(state, command, decideChecked),
   DeleteNode: decideDeleteEmptyNode,
-  DeleteTenant: (state: StateView, command: CommandOf<'DeleteTenant'>): Decision =>
-    decideDeleteTenant(state, command, objectsBlockingDeletion(state, command.name)),
+  DeleteTenant: decideRemoveTenant,
   ForgetNode: decideCleanUpLostNode,
   RecordObserved: decideRecordObserved,
   SetDeletionProtection: decideSetDeletionProtection,

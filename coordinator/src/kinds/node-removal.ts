@@ -1,7 +1,7 @@
 /** Removal of a node, with the resources of all kinds that are assigned to it. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { createDraft, type StateView } from '../state/index.ts'
+import { createDraft, MAXIMUM_WRITES, type StateView, type Write } from '../state/index.ts'
 import {
   desiredItems,
   removeDirectAssignments,
@@ -19,7 +19,7 @@ export function decideDeleteEmptyNode(
   const decision = decideDeleteNode(state, command)
   const { node } = command
   const things = Map.groupBy(desiredItems(state, node), ({ kind }) => kind)
-  if (things.size === 0) return decision
+  if (things.size === 0) return withoutLastNode(state, node, decision)
   const carried = [...things].map(
     ([kind, { length }]) => `${length} ${kind}${length > 1 ? 's' : ''}`,
   )
@@ -47,5 +47,19 @@ export function decideCleanUpLostNode(
   // A node can carry more than one transaction holds, so these go first, one at a time.
   if (removeOneTrackedAssignment(draft, command.node)) return draft.decision(decision.outcome)
   removeDirectAssignments(draft, command.node)
-  return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
+  const writes = [...decision.writes, ...draft.decision(decision.outcome).writes]
+  return withoutLastNode(state, command.node, { ...decision, writes })
+}
+
+/**
+ * Stopped VMs would return to a new node of the same name. That is only a preference, so those that
+ * do not fit in the transaction keep it.
+ */
+function withoutLastNode(state: StateView, node: string, decision: Decision): Decision {
+  const writes = [...state.virtualMachines.entries()].flatMap(([id, vm]): Write | [] => {
+    const { lastNode, ...status } = vm.status
+    return lastNode === node ? { kind: 'virtualMachine', id, value: { ...vm, status } } : []
+  })
+  const space = Math.max(0, MAXIMUM_WRITES - decision.writes.length)
+  return { ...decision, writes: [...decision.writes, ...writes.slice(0, space)] }
 }

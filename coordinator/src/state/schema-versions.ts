@@ -208,7 +208,7 @@ const SCHEMA_18 = additive(NEW_IN_SCHEMA_18, [
 
 const SCHEMA_19 = additive(NEW_IN_SCHEMA_19, [])
 
-const SCHEMA_20 = additive(NEW_IN_SCHEMA_20, ['sshKey'])
+const SCHEMA_20 = additive(NEW_IN_SCHEMA_20, ['deletedTenant', 'sshKey'])
 
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [

@@ -412,7 +412,7 @@ export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly s
   answer: () => RollbackVirtualMachineResponseShape,
 }
 
-export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; readonly name?: string; readonly snapshot?: string; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CloneVirtualMachineResponse> = {
+export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; readonly name?: string; readonly snapshot?: string; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly nodes?: readonly string[]; readonly storageClass?: string; readonly replicas?: number }, CloneVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/CloneVirtualMachine',
   answer: () => CloneVirtualMachineResponseShape,
 }
@@ -1490,6 +1490,7 @@ export interface ResolveSplitBrainResponse {
 
 export interface CloneVolumeResponse {
   readonly operation: string
+  readonly warning?: string
 }
 
 export interface ExportVolumeResponse {
@@ -1527,6 +1528,7 @@ export interface WatchSnapshotsResponse {
 export interface RestoreSnapshotResponse {
   readonly volume?: model.Volume
   readonly operation: string
+  readonly warning?: string
 }
 
 export interface DeleteSnapshotResponse {
@@ -1649,6 +1651,7 @@ export interface RollbackVirtualMachineResponse {
 export interface CloneVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
+  readonly notes: readonly string[]
 }
 
 export interface ProtectVirtualMachineResponse {
@@ -3516,6 +3519,7 @@ const VolumeSpecShape: Shape = {
   tieBreakerMode: { maybe: { after: 'TIE_BREAKER_MODE_', unset: 'Auto' } },
   image: { maybe: '' },
   deletionProtection: { maybe: false },
+  encrypted: { maybe: false },
 }
 
 const PlacementRulesShape: Shape = {
@@ -3750,6 +3754,7 @@ const ResolveSplitBrainResponseShape: Shape = {
 
 const CloneVolumeResponseShape: Shape = {
   operation: '',
+  warning: { maybe: '' },
 }
 
 const ExportVolumeResponseShape: Shape = {
@@ -3828,6 +3833,7 @@ const WatchSnapshotsResponseShape: Shape = {
 const RestoreSnapshotResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   operation: '',
+  warning: { maybe: '' },
 }
 
 const DeleteSnapshotResponseShape: Shape = {
@@ -4166,6 +4172,7 @@ const RollbackVirtualMachineResponseShape: Shape = {
 const CloneVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
+  notes: [''],
 }
 
 const ProtectVirtualMachineResponseShape: Shape = {

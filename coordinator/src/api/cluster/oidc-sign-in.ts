@@ -119,7 +119,10 @@ async function startSession(
   currentCall.getStore()?.nameCaller(person.user)
   const { admission, pipeline } = current()
   const tenants = pipeline.state.table('tenant')
-  const grants = grantsOf(person.groups, settings.groups, (name) => tenants.has(name))
+  const grants = grantsOf(person.groups, settings.groups, {
+    exists: (name) => tenants.has(name),
+    wasDeleted: (name) => pipeline.state.table('deletedTenant').has(name),
+  })
   const grant = chooseGrant(grants, tenant)
   if (!grant) throw noAccess(person, tenant, settings.groupsClaim)
   const { id, secretHash, text } = createUserToken(rng)

@@ -22,6 +22,7 @@ type Owners = {
 
 /** Records about tenants and their objects. The objects' own kinds declare `tenancy` instead. */
 const OWNERS: Owners = {
+  deletedTenant: (_, id) => id,
   event: ({ tenant }) => tenant,
   operation: ({ meta }) => meta.tenant,
   tenant: ({ meta }) => meta.name,

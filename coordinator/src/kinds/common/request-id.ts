@@ -2,7 +2,7 @@
  * Detects retried rollbacks by storing the client's request ID as a label of the operation. A
  * rollback creates nothing whose name would identify a retry.
  */
-import type { Operation, Snapshot } from '@keelson/shared/model'
+import { type Operation, type Snapshot, subjectName } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../state/index.ts'
 import { refuseInvalid } from './refuse.ts'
 
@@ -19,9 +19,18 @@ export function operationOfRequest(
   requestId: string,
 ): Operation | undefined {
   if (requestId === '') return undefined
-  return [...state.operations.values()].find(
+  const table = subject.startsWith('vm/') ? state.virtualMachines : state.volumes
+  // Older operations belong to an earlier object of the same name.
+  const since = table.get(subjectName({ subject }))?.meta.createdAt ?? 0
+  const matches = [...state.operations.values()].filter(
     (one) => one.subject === subject && one.meta.labels[REQUEST_LABEL] === requestId,
   )
+  // If the clock was set back, only the snapshot shows that this is still the same object.
+  const hasSnapshot = ({ meta: { labels } }: Operation): boolean =>
+    [...state.snapshots.values(), ...state.table('vmSnapshot').values()].some(
+      ({ meta }) => meta.uid === labels[SNAPSHOT_LABEL],
+    )
+  return matches.find(({ meta }) => meta.createdAt >= since) ?? matches.find(hasSnapshot)
 }
 
 /** The operation's name if this is a retry. INVALID_ARGUMENT if the ID was for another snapshot. */

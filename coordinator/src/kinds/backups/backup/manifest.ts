@@ -15,6 +15,7 @@ import {
   qualifiedName,
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
+import { isOfDeletedTenant } from '../../cluster/tenant/deleted.ts'
 import type { Labels } from '../../common/command.ts'
 import { newMeta } from '../../common/lookup.ts'
 import { refuseInvalid } from '../../common/refuse.ts'
@@ -55,7 +56,9 @@ export function importBackup(
   { createdAt, disks, name, record, uid }: BackupManifest,
 ): void {
   const { backupLabels = {}, ...source } = record
-  const { tenant, uid: sourceUid, vm, volumes } = sourceOf({ source })
+  const saved = sourceOf({ source })
+  const { uid: sourceUid, vm, volumes } = saved
+  const tenant = isOfDeletedTenant(draft.state, saved, createdAt) ? '' : saved.tenant
   const isComplete = disks.length > 0 && volumes?.length === disks.length
   if (!isComplete || repository !== repositoryName(vm ? 'vm' : 'volume', sourceUid))
     refuseInvalid('its manifest does not describe the source of this repository')

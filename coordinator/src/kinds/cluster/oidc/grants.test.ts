@@ -2,10 +2,11 @@ import type { OidcGroup } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { chooseGrant, grantsOf } from './grants.ts'
 
-const TENANTS = ['root', 'shop', 'shop-dev', 'bank', 'bank-super']
+const TENANTS = ['root', 'shop', 'shop-dev', 'bank', 'bank-super', 'blog']
 const CONFIGURED: readonly OidcGroup[] = [
   { name: 'ops', role: 'admin', tenant: '' },
   { name: '/staff', role: 'viewer', tenant: '' },
+  { name: 'tenant-blog-view', role: 'viewer', tenant: 'blog' },
 ]
 
 it.each([
@@ -22,13 +23,19 @@ it.each([
   ['tenant-shop-dev-admin tenant-shop-view', 'shop-dev', 'admin@shop-dev'],
   ['tenant-shop-admin staff', '', 'viewer@'],
   ['tenant-shop-admin staff', 'bank', 'viewer@bank'],
+  ['tenant-blog-admin', '', undefined],
+  ['tenant-blog-admin tenant-blog-view', '', 'viewer@blog'],
+  ['tenant-shop-dev-super-admin', '', undefined],
   ['staff /ops', '', 'admin@'],
   ['tenant-shop-dev-admin', 'shop', undefined],
   ['tenant-shop-admin', 'shopping', undefined],
   ['tenant-gone-admin tenant--admin tenant-admin -admin shop-admin admin', '', undefined],
   ['/team/ops OPS /team/tenant-shop-admin', '', undefined],
 ])('the groups %s, asking for tenant "%s", get %s', (groups, tenant, expected) => {
-  const grants = grantsOf(groups.split(' '), CONFIGURED, (name) => TENANTS.includes(name))
+  const grants = grantsOf(groups.split(' '), CONFIGURED, {
+    exists: (name) => TENANTS.includes(name),
+    wasDeleted: (name) => ['blog', 'shop-dev-super'].includes(name),
+  })
   const grant = chooseGrant(grants, tenant)
   expect(grant && `${grant.role}@${grant.tenant}`).toBe(expected)
 })

@@ -23,13 +23,20 @@ export function withoutSlash(name: string): string {
   return name.replace(/^\//, '')
 }
 
-function tenantGrants(name: string, tenantExists: (name: string) => boolean): OidcGroup[] {
-  const metrics = LEVELS.flatMap(([suffix, role]) => {
+/** Tells which tenant names are in use, and which were before. */
+export interface TenantNames {
+  exists(name: string): boolean
+  wasDeleted(name: string): boolean
+}
+
+function tenantGrants(name: string, { exists, wasDeleted }: TenantNames): OidcGroup[] {
+  const grants = LEVELS.flatMap(([suffix, role]) => {
     const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
-    return tenant !== '' && tenantExists(tenant) ? [{ name, role, tenant }] : []
+    return tenant !== '' && (exists(tenant) || wasDeleted(tenant)) ? [{ name, role, tenant }] : []
   })
-  // The admins of a tenant "shop-super" must not become super-admins of "shop".
-  return metrics.slice(0, 1)
+  // The admins of a tenant "shop-super" must not become super-admins of "shop". The groups of a
+  // deleted tenant may still have its users.
+  return grants.slice(0, 1).filter(({ tenant }) => !wasDeleted(tenant))
 }
 
 function byRole(a: OidcGroup, b: OidcGroup): number {
@@ -45,14 +52,14 @@ function byWidth(a: OidcGroup, b: OidcGroup): number {
 export function grantsOf(
   groups: readonly string[],
   configured: readonly OidcGroup[],
-  tenantExists: (name: string) => boolean,
+  tenants: TenantNames,
 ): OidcGroup[] {
   return [...new Set(groups.map(withoutSlash))]
     .flatMap((name) => [
       ...configured.filter((one) => withoutSlash(one.name) === name),
-      ...tenantGrants(name, tenantExists),
+      ...tenantGrants(name, tenants),
     ])
-    .filter(({ tenant }) => tenant === '' || tenantExists(tenant))
+    .filter(({ tenant }) => tenant === '' || tenants.exists(tenant))
     .sort(byWidth)
 }
 

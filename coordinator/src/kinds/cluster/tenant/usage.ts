@@ -16,6 +16,7 @@ import {
   type Write,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
+import type { DeletedTenant } from './deleted.ts'
 
 /** One month of a tenant. */
 export interface MonthlyUsage {
@@ -150,21 +151,40 @@ function isBilled(key: string): boolean {
 /** Rows of a tenant with all below it, or of all tenants, for the days from one to another. */
 export function* usageRows(
   state: StateView,
-  { fromDay, isMeant, toDay }: UsageQuery,
+  { fromDay, isMeant, since = 0, toDay }: UsageQuery,
 ): Generator<TenantUsage> {
   const months = state.table('tenantUsage')
   for (const id of months.sortedIds()) {
     const tenant = id.slice(0, id.lastIndexOf('/'))
     if (!isMeant(tenant)) continue
-    for (const [day, sums] of Object.entries(months.get(id)!.days).sort())
-      if (day >= fromDay && day <= toDay) yield rowOf(tenant, day, sums)
+    const deleted = state.table('deletedTenant').get(tenant)
+    for (const [day, all] of Object.entries(months.get(id)!.days).sort()) {
+      if (day < fromDay || day > toDay || day < formatIsoDay(since)) continue
+      const isShared =
+        deleted && deleted.deletedAt <= since && formatIsoDay(deleted.deletedAt) === day
+      const sums = isShared ? usageAfter(deleted, all) : all
+      if (sums) yield rowOf(tenant, day, sums)
+    }
   }
+}
+
+/** The part of a day's usage that followed a deletion; undefined if there is none. */
+function usageAfter(
+  { lastDayUsage }: DeletedTenant,
+  sums: Readonly<Record<string, number>>,
+): Readonly<Record<string, number>> | undefined {
+  const rest = Object.entries(sums)
+    .map(([key, sum]) => [key, sum - (lastDayUsage[key] ?? 0)] as const)
+    .filter(([, sum]) => sum > 0)
+  return rest.length > 0 ? Object.fromEntries(rest) : undefined
 }
 
 /** Which rows are asked for. */
 export interface UsageQuery {
   readonly fromDay: string
   readonly toDay: string
+  /** When the tenant in question was created. Earlier usage is that of a namesake. */
+  readonly since?: number
   isMeant(tenant: string): boolean
 }
 
