@@ -4,8 +4,8 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatDuration, MAX_CONSOLE_INPUT_BYTES } from '@keelson/shared/model'
 import type { Session } from '../../verb/index.ts'
 
-/** Long enough for a first boot with cloud-init. */
-const CONNECT_MS = 300_000
+/** Long enough for a first boot with cloud-init, even in emulation. */
+export const CONNECT_MS = 30 * 60_000
 const NOTICE_MS = 5_000
 
 /** Returns when either side closes. DEADLINE_EXCEEDED if the VM never answers. */

@@ -11,7 +11,7 @@ import {
   text,
   toggle,
 } from '../../verb/index.ts'
-import { relayStdio } from './ssh-stdio.ts'
+import { CONNECT_MS, relayStdio } from './ssh-stdio.ts'
 import { waitForStart } from './wait.ts'
 
 /** `vm ssh`. */
@@ -20,7 +20,7 @@ export const ssh = defineVerb({
   summary: 'log in to a VM with your own ssh, through the API',
   description:
     'The VM needs an address on a Keelson network, but no floating IP or security group rule. ' +
-    'Waits up to 5 minutes for its SSH server. Arguments after -- go to ssh, whose exit code ' +
+    'Waits up to 30 minutes for its SSH server. Arguments after -- go to ssh, whose exit code ' +
     'is returned. A live migration ends the connection.',
   args: {
     name: argument('name of the VM, optionally after user@', 'vm'),
@@ -36,7 +36,7 @@ export const ssh = defineVerb({
     const at = args.name.lastIndexOf('@')
     const name = inTenant(tenant, args.name.slice(at + 1))
     if (stdio && args.command.length > 0) throw usageError('--stdio takes no command')
-    await waitForStart(session, name)
+    await waitForStart({ ...session, givenTimeoutMs: session.givenTimeoutMs ?? CONNECT_MS }, name)
     if (stdio) return relayStdio(session, name)
     const client = await session.client()
     const response = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })

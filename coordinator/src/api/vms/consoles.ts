@@ -115,7 +115,10 @@ async function* sshAttempt(
   const vm = findVm(pipeline.state, name)
   if (vm.meta.uid !== uid) throw new KeelsonError('ABORTED', `VM "${name}" was deleted`)
   const node = hostOf(vm)
-  const console = dispatcher.openConsole(node, uid, sshTargetOf(whole, vm))
+  const target = sshTargetOf(whole, vm)
+  // The node may not have set up the network yet.
+  if (vm.status.phase === 'Starting') return
+  const console = dispatcher.openConsole(node, uid, target)
   if (!console)
     throw new KeelsonError(
       'FAILED_PRECONDITION',

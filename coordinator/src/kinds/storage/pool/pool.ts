@@ -1,4 +1,5 @@
 /** Creates and deletes storage pools. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isFile,
@@ -16,6 +17,7 @@ import {
   refuseConflictingSpec,
   refuseStillDeleting,
 } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
 import { planDisks } from '../disk/plan.ts'
 import { requireEncryptionSupport } from './encryption.ts'
 import { requirePoolLost } from './lost.ts'
@@ -24,7 +26,11 @@ import { finishPoolReplacement, recordReplacedPool } from './replacement.ts'
 /** Creates a pool on a node; the node prepares it when it next looks. */
 export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
   const { name, labels, stamp } = command
-  findNode(state, command.spec.node)
+  if (findNode(state, command.spec.node).spec.witness)
+    refusePrecondition(
+      `node "${command.spec.node}" is a witness, which stores no data`,
+      `keelson node witness ${command.spec.node} --off`,
+    )
   const id = poolId(command.spec.node, name)
   const draft = createDraft(state, stamp)
   const diskPlans = planDisks(state, name, command.spec)
