@@ -1,8 +1,9 @@
 /** Updates the labels of a resource of any kind. */
 
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
-import { checkLabels, type ObjectMeta } from '@keelson/shared/model'
+import { checkLabels, EXPENDABLE_LABEL, type ObjectMeta } from '@keelson/shared/model'
 import { createDraft, type ReadonlyTable, type StateView } from '../state/index.ts'
+import { SCHEDULE_LABEL } from './backups/backup-job/records.ts'
 import { decideUpdateNode } from './cluster/node/node.ts'
 import type { CommandOf, Decision, Labels } from './common/command.ts'
 import { checkVersion, requireFound } from './common/lookup.ts'
@@ -58,6 +59,8 @@ export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateL
   const before = record.meta.labels
   const labels: Record<string, string> = { ...before, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
+  // A snapshot that is pinned against retention must survive a drain too.
+  if (SCHEDULE_LABEL in before && !(SCHEDULE_LABEL in labels)) delete labels[EXPENDABLE_LABEL]
   checkLabels(labels)
   // Otherwise a tenant could keep a scratch volume that exceeds its quota.
   if (kind === 'volume' && isScratchVolume(record.meta))

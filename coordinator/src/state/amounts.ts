@@ -13,6 +13,7 @@ const PLAIN = [
   'memoryBytes',
   'storageBytes',
   'snapshotBytes',
+  'backupBytes',
   'virtualMachines',
   'volumes',
   'snapshots',

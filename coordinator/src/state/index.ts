@@ -24,6 +24,7 @@ export * from './schema-versions.ts'
 export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
 export {
+  backupBytes,
   imageBytes,
   ownResourceUsage,
   quotaUsedByRecord,

@@ -2,6 +2,7 @@
  * The invariants of the cluster state. Tests and the simulation check them after every transaction,
  * and `keelson cluster verify` on a live cluster. A violation is always a bug, whatever the input.
  */
+
 import type { Operation, Replica, Violation, Volume } from '@keelson/shared/model'
 import {
   countedReplicas,
@@ -11,6 +12,7 @@ import {
 } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { NETWORK_INVARIANTS } from './network-invariants.ts'
+import { snapshotPromise } from './node-index.ts'
 import { poolId } from './records.ts'
 import { REPLICATION_INVARIANTS } from './replication-invariants.ts'
 import { TENANT_INVARIANTS } from './tenant-invariants.ts'
@@ -209,7 +211,7 @@ function promisesAreKept(state: StateView, report: Report): void {
       if (replica.role === 'Diskful') add(poolId(replica.node, replica.pool), volume.spec.sizeBytes)
   for (const snapshot of state.snapshots.values())
     for (const replica of snapshot.status.replicas)
-      add(poolId(replica.node, replica.pool), snapshot.status.sizeBytes)
+      add(poolId(replica.node, replica.pool), snapshotPromise(snapshot))
   for (const candidate of state.nodeIndex.candidates()) {
     const id = poolId(candidate.pool.spec.node, candidate.pool.meta.name)
     const counted = sums.get(id) ?? 0

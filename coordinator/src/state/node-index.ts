@@ -4,6 +4,7 @@
  */
 import {
   contentUidOf,
+  isBackupBase,
   isThin,
   type Node,
   type Snapshot,
@@ -288,6 +289,6 @@ function hashOf(text: string): number {
  * reflink shares blocks, but every later write to the volume can unshare one, so it counts in full
  * too: a promise is about the worst case.
  */
-function snapshotPromise(snapshot: Snapshot): number {
-  return snapshot.status.sizeBytes
+export function snapshotPromise(snapshot: Snapshot): number {
+  return isBackupBase(snapshot) ? 0 : snapshot.status.sizeBytes
 }

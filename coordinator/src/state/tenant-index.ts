@@ -19,7 +19,7 @@ import {
 import { type Amounts, addAmounts, amountsOf, classKey, deviceKey } from './amounts.ts'
 import { heldCompute } from './held-compute.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
-import type { Write } from './records.ts'
+import type { RecordTypes, Write } from './records.ts'
 
 /** The quota that one record uses. */
 export interface RecordUsage {
@@ -164,6 +164,18 @@ function useOfImage(image: Image): RecordUsage | undefined {
   return { tenant, direct: new Map([['storageBytes', imageBytes(image)]]), drawn: NOTHING }
 }
 
+/** The backup quota that a backup takes. */
+export function backupBytes({ chargedBytes, hasData, status }: RecordTypes['dataBackup']): number {
+  if (!hasData) return 0
+  return chargedBytes ?? status.disks.reduce((sum, { layerBytes }) => sum + layerBytes, 0)
+}
+
+function useOfBackup(backup: RecordTypes['dataBackup']): RecordUsage | undefined {
+  const { tenant } = backup.meta
+  if (tenant === undefined) return undefined
+  return { tenant, direct: new Map([['backupBytes', backupBytes(backup)]]), drawn: NOTHING }
+}
+
 /** What a network takes of its tenant. */
 function useOfNetwork({ meta: { tenant } }: Network): RecordUsage | undefined {
   return tenant === undefined
@@ -195,6 +207,7 @@ const USES = {
   snapshot: useOfSnapshot,
   virtualMachine: useOfVm,
   image: useOfImage,
+  dataBackup: useOfBackup,
   network: useOfNetwork,
   router: useOfRouter,
   loadBalancer: useOfBalancer,

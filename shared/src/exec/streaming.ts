@@ -13,6 +13,10 @@ export interface StreamCommand extends Companion {
   readonly signal?: AbortSignal | undefined
   /** Longest time without input consumed or output produced. Default: one hour. */
   readonly stallMs?: number | undefined
+  /** Receives all of stderr, in pieces. */
+  readonly onStderr?: (text: string) => void
+  /** Stops the tool once its stderr matches, for errors that it would retry in vain. */
+  readonly fatalError?: RegExp
   /** Translates the tool's own failure, which has the end of its stderr as details. */
   readonly explain?: (failure: KeelsonError) => Error
 }
@@ -31,6 +35,8 @@ export async function* streamTool(command: StreamCommand): AsyncGenerator<Buffer
   let killer: NodeJS.Timeout | undefined
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderr = (stderr + text).slice(-STDERR_TAIL)
+    command.onStderr?.(text)
+    if (command.fatalError?.test(stderr)) stop(failure('UNKNOWN', 'failed'))
   })
 
   function stop(reason?: unknown): void {

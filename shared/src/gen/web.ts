@@ -617,7 +617,7 @@ export const reportViolations: Method<{ readonly violations?: readonly object[] 
   answer: () => ReportViolationsResponseShape,
 }
 
-export const backupCluster: Method<object, BackupClusterResponse> = {
+export const backupCluster: Method<{ readonly includeImages?: boolean }, BackupClusterResponse> = {
   path: '/keelson.v1.ClusterService/BackupCluster',
   answer: () => BackupClusterResponseShape,
 }

@@ -18,22 +18,30 @@ const target = v.object({
   bandwidthBytesPerSecond: v.optional(integer(0)),
   /** The node queues further jobs for this location; 0 or absent means 2. */
   maxJobs: v.optional(integer(0)),
+  /** This cluster's ID, unless the target is read-only. Writes fail if it has another writer. */
+  writer: v.optional(text('cluster ID', /^[\w-]{1,64}$/)),
 })
 
+const repositoryName = text('repository name', /^\w[\w-]{0,99}$/)
+
 const repository = v.object({
-  name: text('repository name', /^\w[\w-]{0,99}$/),
+  name: repositoryName,
   password: v.string(),
 })
 
 const task = v.variant('type', [
-  /** Opens the marker repository, and reports `repositories`. */
+  /** Opens the marker repository, and reports `repositories`. A writer also tests a write. */
   v.object({
     type: v.literal('Check'),
     repository,
     /** Initialize a location that is not a target yet. */
     create: v.boolean(),
+    /** Replace another cluster as the writer. */
+    takeOver: v.optional(v.boolean()),
+    /** Whether the volume or VM of a repository was deleted, to be recorded in the target. */
+    deletedSources: v.optional(v.record(repositoryName, v.boolean())),
   }),
-  /** Reports one page of `found`, with `next` and `problems`. Writes nothing. */
+  /** Reports one page of `found` and `health`, with `next` and `problems`. */
   v.object({
     type: v.literal('Scan'),
     /** From `dataKeyOf`. No node gets the recovery key itself. */
@@ -42,6 +50,8 @@ const task = v.variant('type', [
     after: v.optional(v.string()),
     /** Backups to leave out. Each manifest that is read costs a restic run. */
     known: v.optional(v.array(backupUid)),
+    /** Read all data instead of a sample: of every repository, or of these. */
+    readData: v.optional(v.union([v.boolean(), v.array(repositoryName)])),
   }),
   /** Stores a snapshot on this node as a layer, and reports `layers`. */
   v.object({
@@ -53,6 +63,8 @@ const task = v.variant('type', [
     sizeBytes: integer(1),
     /** An earlier upload from the same replica. If it is unusable, a full layer is stored. */
     base: v.optional(v.object({ snapshotUid: itemUid, sizeBytes: integer(1), layers: layerChain })),
+    /** Read all data of the repository first, instead of a sample. */
+    readData: v.optional(v.boolean()),
   }),
   /** Completes a backup: checks that its layers exist, and stores the manifest. */
   v.object({ type: v.literal('Commit'), repository, manifest: backupManifest }),
@@ -64,6 +76,8 @@ const task = v.variant('type', [
     disk: v.string(),
     /** The job waits until this node can write it, so a replicated volume must be attached here. */
     volumeUid: itemUid,
+    /** The new volume reads as zeros, so only what the job writes is read back. */
+    isZeroed: v.optional(v.boolean()),
   }),
   /** Reads the manifest and all layers, and compares checksums. */
   v.object({ type: v.literal('Verify'), repository, backup: backupUid }),
@@ -90,6 +104,17 @@ const failure = v.picklist([
   'Other',
 ])
 
+const health = v.object({
+  repository: v.string(),
+  /** Backups that are in neither list are not in the repository. */
+  intact: v.array(v.string()),
+  damaged: v.array(v.object({ backup: v.string(), defect: v.picklist(['Missing', 'Corrupt']) })),
+  /** Why the repository cannot be opened. */
+  error: v.optional(v.string()),
+  /** The target records that its volume or VM was deleted. Only a scan reports this. */
+  isSourceDeleted: v.optional(v.boolean()),
+})
+
 const status = v.object({
   /** Progress of Upload, Restore and Verify. */
   doneBytes: v.optional(integer(0)),
@@ -107,6 +132,12 @@ const status = v.object({
   next: v.optional(v.string()),
   /** Repositories and manifests that the scan could not read. */
   problems: v.optional(v.array(v.string())),
+  /** Of each repository on a scan's page, or of one in which another job suspects damage. */
+  health: v.optional(v.array(health)),
+  /** Why a check could not write to the target. */
+  writeError: v.optional(v.string()),
+  /** The ID of another cluster that writes to the target. */
+  otherWriter: v.optional(v.string()),
 })
 
 /** The item "backupJob". */
@@ -114,6 +145,9 @@ export const backupJob = { noun: 'backup job', spec: v.object({ target, task }),
 
 /** Where a target is, with its credentials and limits. */
 export type BackupTargetAccess = Infer<typeof target>
+
+/** Which backups of a repository can be restored. */
+export type RepositoryHealth = Infer<typeof health>
 
 type AnyTask = Infer<typeof task>
 

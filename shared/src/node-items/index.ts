@@ -6,7 +6,12 @@
  * Write an optional field as a property that may be undefined, not as a conditional spread: the
  * compiler does not check the names in a spread, and undefined fields are not sent.
  */
-export type { BackupFailure, BackupTargetAccess, BackupTask } from './backup-job.ts'
+export type {
+  BackupFailure,
+  BackupTargetAccess,
+  BackupTask,
+  RepositoryHealth,
+} from './backup-job.ts'
 export { type BridgePortSpec, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'
 export type { ImageVolume } from './image.ts'

@@ -25,6 +25,11 @@ export class BackupError extends KeelsonError {
   }
 }
 
+/** Whether an error is one of these failures of a target. */
+export function isFailure(error: unknown, ...failures: BackupFailure[]): error is BackupError {
+  return error instanceof BackupError && failures.includes(error.failure)
+}
+
 type Meaning = readonly [failure: BackupFailure, pattern: RegExp, message: string]
 
 /** The first match counts. Damaged is last, because an outage also makes reads fail. */
@@ -47,7 +52,7 @@ const MEANINGS: readonly Meaning[] = [
   [
     'Full',
     /no space left|quota ?exceeded|exceeded.*quota|storage ?full|insufficient storage|minimum free/i,
-    'the backup target is full; delete backups or add space',
+    'the backup target is full; add space, or remove other files or old backups from it',
   ],
   [
     'Denied',
@@ -61,8 +66,8 @@ const MEANINGS: readonly Meaning[] = [
   ],
   [
     'Damaged',
-    /ciphertext verification failed|invalid data|invalid hash|not found in (repository|index)|<data\/.*(no such file|does not exist|too short|ReadFull|unexpected EOF)|ReadFull\(<data/,
-    'data in the backup target is missing or corrupt; use another backup, and run "restic check"',
+    /ciphertext verification failed|invalid data|invalid hash|index is not complete|not found in (repository|index)|<data\/.*(no such file|does not exist|too short|ReadFull|unexpected EOF)|ReadFull\(<data/,
+    'data in the backup target is missing or corrupt; use another backup',
   ],
 ]
 

@@ -2,6 +2,16 @@
  * Reads and writes the restic repositories in a backup target (S3 or a directory). Works with
  * restic 0.14 and later.
  */
-export { BackupError } from './errors.ts'
+export { BackupError, isFailure } from './errors.ts'
+export * from './inspect.ts'
+export * from './repair.ts'
 export * from './repository.ts'
-export { isTarget, listTarget, requireTarget } from './target.ts'
+export {
+  deleteFile,
+  isTarget,
+  listFiles,
+  listTarget,
+  requireTarget,
+  targetBytes,
+  writeFile,
+} from './target.ts'

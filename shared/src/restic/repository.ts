@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { text } from 'node:stream/consumers'
+import { buffer, text } from 'node:stream/consumers'
 import type { RepositoryAccess } from '../backup-format/index.ts'
 import { type Chunks, type StreamCommand, streamTool } from '../exec/index.ts'
 import type { BackupTargetAccess } from '../node-items/index.ts'
@@ -17,6 +17,8 @@ import { deleteFile, deletePartialPacks, listTarget, locate } from './target.ts'
 export interface ResticSnapshot {
   readonly id: string
   readonly file: string
+  /** The blob that lists the file's chunks. */
+  readonly tree: string
   readonly tags: readonly string[]
   /** Epoch milliseconds. */
   readonly createdAt: number
@@ -24,6 +26,13 @@ export interface ResticSnapshot {
 
 /** Methods throw BackupError. Reading takes no lock, so it works on a full or read-only target. */
 export interface Repository {
+  readonly name: string
+  readonly target: BackupTargetAccess
+  readonly options: ResticOptions
+  /** Runs a command that only reads. It fails at once if a pack is missing. */
+  query(args: readonly string[], onStderr?: (text: string) => void): Promise<Buffer>
+  /** Makes the index match the packs that exist. */
+  rebuildIndex(): Promise<void>
   exists(): Promise<boolean>
   /** Creates the repository if it is missing. Two nodes must not create it at the same time. */
   ensure(): Promise<void>
@@ -46,12 +55,18 @@ export interface Repository {
 interface SnapshotJson {
   readonly id: string
   readonly time: string
+  readonly tree: string
   readonly paths: readonly string[]
   readonly tags?: readonly string[]
 }
 
 const LOCK_EXPIRY_MS = 30 * 60_000
-const PRUNE_TIMEOUT_MS = 24 * 3_600_000
+/** For commands that print nothing while they work through a whole repository. */
+const WHOLE_REPOSITORY = {
+  stallMs: 24 * 3_600_000,
+  // restic would retry each such pack for about a minute.
+  fatalError: /(^pack |Load\(<data\/).*(does not exist|no such file|unexpected file size)/m,
+} as const
 
 /** Two concurrent runs of `restic init` leave a repository with conflicting keys. */
 const initializations = createKeyedQueue(Number.POSITIVE_INFINITY)
@@ -73,7 +88,10 @@ export function openRepository(
   async function initialize(): Promise<void> {
     if (await exists()) return
     if ((await list('snapshots')).length > 0 || (await list('index')).length > 0)
-      throw new BackupError('Damaged', `repository ${access.name} has lost its config file`)
+      throw new BackupError(
+        'Damaged',
+        `repository ${access.name} has lost its config file; restore the file, or move the repository out of the target to start a new one`,
+      )
     // An interrupted init leaves a key that would not open the new repository.
     for (const key of await list('keys'))
       await deleteFile(target, `${access.name}/keys/${key}`, options.signal)
@@ -104,6 +122,16 @@ export function openRepository(
   }
 
   return {
+    name: access.name,
+    target,
+    options,
+    query(args, onStderr = () => undefined) {
+      const command = resticCommand(target, access, options, [...args, '--no-lock'])
+      return buffer(streamTool({ ...command, fatalError: WHOLE_REPOSITORY.fatalError, onStderr }))
+    },
+    async rebuildIndex() {
+      await runLocking(['rebuild-index'], { stallMs: WHOLE_REPOSITORY.stallMs })
+    },
     exists,
     ensure: () => initializations.run(locate(target, access.name), initialize),
     async store(file, input, tags = []) {
@@ -137,13 +165,12 @@ export function openRepository(
         )
     },
     async prune() {
-      const limits = { stallMs: PRUNE_TIMEOUT_MS }
       try {
-        await runLocking(['prune'], limits)
+        await runLocking(['prune'], WHOLE_REPOSITORY)
       } catch (error) {
         if (!(error instanceof BackupError) || error.failure !== 'Full') throw error
         // Repacking needs free space, but deleting whole packs does not.
-        await runLocking(['prune', '--max-repack-size=0'], limits)
+        await runLocking(['prune', '--max-repack-size=0'], WHOLE_REPOSITORY)
       }
       await deletePartialPacks(target, access.name, options.signal)
     },
@@ -151,10 +178,10 @@ export function openRepository(
 }
 
 /** A directory also lists the temporary files of interrupted writes. */
-function isId(name: string): boolean {
+export function isId(name: string): boolean {
   return /^[\da-f]{64}$/.test(name)
 }
 
-function toSnapshot({ id, paths, tags = [], time }: SnapshotJson): ResticSnapshot {
-  return { id, file: paths[0]?.slice(1) ?? '', tags, createdAt: Date.parse(time) }
+function toSnapshot({ id, paths, tags = [], time, tree }: SnapshotJson): ResticSnapshot {
+  return { id, tree, file: paths[0]?.slice(1) ?? '', tags, createdAt: Date.parse(time) }
 }

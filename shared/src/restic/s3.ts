@@ -1,10 +1,8 @@
-/**
- * Lists and deletes objects in an S3 backup target directly, because restic has no command for
- * either.
- */
+/** Accesses single objects in an S3 backup target, for which restic has no commands. */
+import { hash } from 'node:crypto'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
-import { text } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
 import { getCACertificates } from 'node:tls'
 import { parseXml, XmlElement } from '@rgrove/parse-xml'
 import { AwsV4Signer } from 'aws4fetch'
@@ -13,6 +11,21 @@ import type { BackupTargetAccess } from '../node-items/index.ts'
 import { BackupError, explainFailure } from './errors.ts'
 
 const TIMEOUT_MS = 60_000
+/** For a pack of about 16 MiB. */
+const TRANSFER_TIMEOUT_MS = 20 * 60_000
+
+interface S3Request {
+  readonly method: string
+  readonly url: string
+  readonly headers?: Record<string, string>
+  readonly body?: Buffer
+  readonly timeoutMs?: number
+}
+
+interface S3Response {
+  readonly status: number
+  readonly body: Buffer
+}
 
 interface Credentials {
   readonly accessKeyId: string
@@ -28,29 +41,35 @@ export function requireCredentials({
   throw new BackupError('Denied', 'an S3 backup target needs an access key ID and a secret key')
 }
 
-/** The names directly below `path`; empty if the bucket does not exist. */
+/** Sizes by the path below `path`; empty if the bucket does not exist. A directory has size 0. */
 export async function listObjects(
   target: BackupTargetAccess,
   path: string,
+  depth: 'Children' | 'Descendants',
   signal?: AbortSignal,
-): Promise<string[]> {
+): Promise<Map<string, number>> {
   const { origin, pathname } = new URL(target.location)
   const [bucket, ...parts] = `${pathname}/${path}`.split('/').filter(Boolean)
   const prefix = parts.map((part) => `${part}/`).join('')
-  const query = new URLSearchParams({ 'list-type': '2', delimiter: '/', prefix })
-  const keys: string[] = []
+  const query = new URLSearchParams({ 'list-type': '2', prefix })
+  if (depth === 'Children') query.set('delimiter', '/')
+  const sizes = new Map<string, number>()
   for (;;) {
-    const page = await send(target, 'GET', `${origin}/${bucket}/?${query}`, signal)
-    if (field(page, 'Code') === 'NoSuchBucket') return []
+    const url = `${origin}/${bucket}/?${query}`
+    const page = parseBody((await send(target, { method: 'GET', url }, signal)).body)
+    if (field(page, 'Code') === 'NoSuchBucket') return sizes
     if (page?.name !== 'ListBucketResult')
       throw new BackupError('Other', "the backup target's URL is not an S3 endpoint")
-    for (const entry of children(page, 'Contents')) keys.push(field(entry, 'Key'))
-    for (const entry of children(page, 'CommonPrefixes')) keys.push(field(entry, 'Prefix'))
+    for (const entry of [...children(page, 'Contents'), ...children(page, 'CommonPrefixes')]) {
+      const key = field(entry, 'Key') || field(entry, 'Prefix')
+      const name = key.slice(prefix.length).replace(/\/$/, '')
+      if (name !== '') sizes.set(name, Number(field(entry, 'Size')))
+    }
     const token = field(page, 'NextContinuationToken')
     if (token === '') break
     query.set('continuation-token', token)
   }
-  return keys.map((key) => key.slice(prefix.length).replace(/\/$/, '')).filter(Boolean)
+  return sizes
 }
 
 /** Deletes the object at a URL. */
@@ -59,42 +78,64 @@ export async function deleteObject(
   url: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  await send(target, 'DELETE', url, signal)
+  await send(target, { method: 'DELETE', url }, signal)
+}
+
+/** The content of the object at a URL; undefined if there is none. */
+export async function getObject(
+  target: BackupTargetAccess,
+  url: string,
+  signal?: AbortSignal,
+): Promise<Buffer | undefined> {
+  const request = { method: 'GET', url, timeoutMs: TRANSFER_TIMEOUT_MS }
+  const { body, status } = await send(target, request, signal)
+  return status === 404 ? undefined : body
+}
+
+/** Creates or replaces the object at a URL. */
+export async function putObject(
+  target: BackupTargetAccess,
+  url: string,
+  body: Buffer,
+  signal?: AbortSignal,
+): Promise<void> {
+  // Buckets with object lock require the checksum.
+  const headers = { 'content-md5': hash('md5', body, 'base64') }
+  const request = { method: 'PUT', url, headers, body, timeoutMs: TRANSFER_TIMEOUT_MS }
+  if ((await send(target, request, signal)).status === 404)
+    throw new BackupError('Unreachable', "the backup target's bucket does not exist")
 }
 
 async function send(
   target: BackupTargetAccess,
-  method: string,
-  url: string,
+  request: S3Request,
   signal: AbortSignal | undefined,
-): Promise<XmlElement | undefined> {
-  const region = target.region || 'us-east-1'
+): Promise<S3Response> {
   const signer = new AwsV4Signer({
     ...requireCredentials(target),
-    method,
-    url,
-    region,
+    method: request.method,
+    url: request.url,
+    headers: request.headers ?? {},
+    region: target.region || 'us-east-1',
     service: 's3',
   })
   const headers = Object.fromEntries((await signer.sign()).headers)
-  const { body, status } = await exchange(method, url, headers, signal)
+  const { body, status } = await exchange({ ...request, headers }, signal)
+  if (status < 300 || status === 404) return { body, status }
   const root = parseBody(body)
-  if (status < 300 || status === 404) return root
   const expected = field(root, 'Region')
-  if (expected && !target.region) return send({ ...target, region: expected }, method, url, signal)
+  if (expected && !target.region) return send({ ...target, region: expected }, request, signal)
   const problem = `the S3 server responded with ${status} ${field(root, 'Code')}`
-  if (status >= 500) throw new BackupError('Unreachable', problem)
+  if (status >= 500 && status !== 507) throw new BackupError('Unreachable', problem)
   const details = [field(root, 'Message') || 'check the URL and region of the backup target']
   throw explainFailure(new KeelsonError('UNKNOWN', problem, { details }), target.location)
 }
 
 async function exchange(
-  method: string,
-  url: string,
-  headers: Record<string, string>,
+  { body, headers, method, timeoutMs = TIMEOUT_MS, url }: S3Request,
   signal: AbortSignal | undefined,
-): Promise<{ readonly status: number; readonly body: string }> {
-  const timeout = AbortSignal.timeout(TIMEOUT_MS)
+): Promise<S3Response> {
+  const timeout = AbortSignal.timeout(timeoutMs)
   const options = {
     method,
     headers,
@@ -107,9 +148,9 @@ async function exchange(
       const request = url.startsWith('https:')
         ? httpsRequest(url, { ...options, ca: getCACertificates('system') }, resolve)
         : httpRequest(url, options, resolve)
-      request.on('error', reject).end()
+      request.on('error', reject).end(body)
     })
-    return { status: response.statusCode ?? 500, body: await text(response) }
+    return { status: response.statusCode ?? 500, body: await buffer(response) }
   } catch (error) {
     signal?.throwIfAborted()
     const cause = timeout.aborted ? 'timeout' : (error as NodeJS.ErrnoException).code
@@ -120,9 +161,9 @@ async function exchange(
   }
 }
 
-function parseBody(body: string): XmlElement | undefined {
+function parseBody(body: Buffer): XmlElement | undefined {
   try {
-    return parseXml(body).root ?? undefined
+    return parseXml(body.toString()).root ?? undefined
   } catch {
     return undefined
   }

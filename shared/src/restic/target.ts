@@ -1,14 +1,20 @@
 /**
- * Lists and deletes files in a backup target without restic, and checks that the target is
+ * Accesses single files in a backup target without restic, and checks that the target is
  * initialized. Listing needs no password and fails fast, whereas each restic run derives a key
  * first and retries an unreachable server for minutes.
  */
+import { hash } from 'node:crypto'
+import { basename } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { isS3Location, MARKER_REPOSITORY } from '../backup-format/index.ts'
 import { isCode, KeelsonError } from '../errors/index.ts'
-import { createLocalRunner } from '../exec/index.ts'
+import { createLocalRunner, streamTool } from '../exec/index.ts'
 import type { BackupTargetAccess } from '../node-items/index.ts'
 import { BackupError, explainFailure } from './errors.ts'
-import { deleteObject, listObjects } from './s3.ts'
+import { deleteObject, getObject, listObjects, putObject } from './s3.ts'
+
+/** Enough for the packs of a repository of 50 TiB. */
+const MAX_LISTING_BYTES = 256 * 2 ** 20
 
 /** The URL or absolute path of a file in a target. */
 export function locate({ location }: BackupTargetAccess, path: string): string {
@@ -21,9 +27,86 @@ export async function listTarget(
   path: string,
   signal?: AbortSignal,
 ): Promise<string[]> {
-  if (isS3Location(target.location)) return listObjects(target, path, signal)
+  if (isS3Location(target.location))
+    return [...(await listObjects(target, path, 'Children', signal)).keys()]
   const output = await runOnFile(target, ['ls'], path, signal)
   return output.split('\n').filter(Boolean)
+}
+
+/** The sizes of all files below `path`, by their base name. */
+export async function listFiles(
+  target: BackupTargetAccess,
+  path: string,
+  signal?: AbortSignal,
+): Promise<Map<string, number>> {
+  if (isS3Location(target.location)) {
+    const sizes = await listObjects(target, path, 'Descendants', signal)
+    return new Map([...sizes].map(([key, sizeBytes]) => [basename(key), sizeBytes]))
+  }
+  const find = ['find', '-ignore_readdir_race', '-type', 'f', '-printf', '%s %f\\n'] as const
+  const lines = (await runOnFile(target, find, `${path}/`, signal)).matchAll(/^(\d+) (.+)$/gm)
+  return new Map(Array.from(lines, ([, size, name]) => [name!, Number(size)]))
+}
+
+/** The SHA-256 of a file; undefined if it does not exist. */
+export async function hashFile(
+  target: BackupTargetAccess,
+  path: string,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  if (!isS3Location(target.location))
+    return (
+      (await runOnFile(target, ['sha256sum', '--zero'], path, signal)).slice(0, 64) || undefined
+    )
+  const data = await getObject(target, locate(target, path), signal)
+  return data && hash('sha256', data)
+}
+
+/** Creates or replaces a file in an existing directory. A failure can leave part of it. */
+export async function writeFile(
+  target: BackupTargetAccess,
+  path: string,
+  data: Buffer,
+  signal?: AbortSignal,
+): Promise<void> {
+  if (isS3Location(target.location)) return putObject(target, locate(target, path), data, signal)
+  await text(
+    streamTool({
+      file: 'dd',
+      args: [`of=${locate(target, path)}`, 'bs=64K', 'conv=fsync', 'status=none'],
+      input: [data],
+      signal,
+      stallMs: 600_000,
+      explain: (failure) => explainFailure(failure, target.location),
+    }),
+  )
+}
+
+/** Renames a file, if it exists. */
+export async function moveFile(
+  target: BackupTargetAccess,
+  from: string,
+  to: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  if (!isS3Location(target.location)) {
+    await runOnFile(target, ['mv', locate(target, to)], from, signal)
+    return
+  }
+  const data = await getObject(target, locate(target, from), signal)
+  if (data) await writeFile(target, to, data, signal)
+  await deleteFile(target, from, signal)
+}
+
+/** The size of a directory target's file system; infinite if it is unknown, as for S3. */
+export async function targetBytes(
+  target: BackupTargetAccess,
+  signal?: AbortSignal,
+): Promise<number> {
+  if (isS3Location(target.location)) return Infinity
+  const output = await runOnFile(target, ['stat', '--file-system', '--format=%b %S'], '', signal)
+  const [blocks, blockBytes] = output.split(' ')
+  return Number(blocks) * Number(blockBytes) || Infinity
 }
 
 /** Deletes one file, if it exists. */
@@ -70,7 +153,13 @@ async function runOnFile(
   path: string,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const command = { file, args: [locate(target, path), ...args], timeoutMs: 60_000, signal }
+  const command = {
+    file,
+    args: [locate(target, path), ...args],
+    timeoutMs: file === 'find' ? 600_000 : 60_000,
+    maxOutputBytes: MAX_LISTING_BYTES,
+    signal,
+  }
   try {
     return (await createLocalRunner().run(command)).stdout
   } catch (error) {

@@ -44,17 +44,30 @@ it('keeps exactly the needed layers, whatever the order of deletions and interru
       id: layer.id,
       file: layerFile(below.length),
       tags: tagsFor(backup, below),
+      tree: '',
       createdAt: 0,
     })
-    stored.push({ id: backup, file: MANIFEST_FILE, tags: tagsFor(backup, [layer]), createdAt: 0 })
+    stored.push({
+      id: backup,
+      file: MANIFEST_FILE,
+      tags: tagsFor(backup, [layer]),
+      tree: '',
+      createdAt: 0,
+    })
   }
 })
 
 it('keeps the base of an upload that has no manifest yet', () => {
   const stored: ResticSnapshot[] = [
-    { id: 'full', file: '0.qcow2', tags: ['backup=old'], createdAt: 0 },
-    { id: 'manifest', file: MANIFEST_FILE, tags: ['backup=old', 'needs=full'], createdAt: 0 },
-    { id: 'next', file: '1.qcow2', tags: ['backup=new', 'needs=full'], createdAt: 0 },
+    { id: 'full', file: '0.qcow2', tags: ['backup=old'], tree: '', createdAt: 0 },
+    {
+      id: 'manifest',
+      file: MANIFEST_FILE,
+      tags: ['backup=old', 'needs=full'],
+      tree: '',
+      createdAt: 0,
+    },
+    { id: 'next', file: '1.qcow2', tags: ['backup=new', 'needs=full'], tree: '', createdAt: 0 },
   ]
   expect(planDeletion(stored, ['old']).flat()).toEqual(['manifest'])
 })

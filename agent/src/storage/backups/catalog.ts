@@ -4,7 +4,7 @@
  * shows what can be deleted.
  */
 import type { BackupLayer } from '@keelson/shared/backup-format'
-import type { ResticSnapshot } from '@keelson/shared/restic'
+import type { Defect, ResticSnapshot } from '@keelson/shared/restic'
 
 /** The file name of every manifest. */
 export const MANIFEST_FILE = 'manifest.json'
@@ -27,6 +27,23 @@ export function backupOf(snapshot: ResticSnapshot): string {
 /** The UIDs of the backups that have a manifest. */
 export function committedBackups(snapshots: readonly ResticSnapshot[]): Set<string> {
   return new Set(snapshots.filter(({ file }) => file === MANIFEST_FILE).map(backupOf))
+}
+
+/** The defect of each backup that has a manifest, given those of single snapshots by their ID. */
+export function defectsOfBackups(
+  snapshots: readonly ResticSnapshot[],
+  defects: ReadonlyMap<string, Defect>,
+): Map<string, Defect | undefined> {
+  const stored = new Set(snapshots.map(({ id }) => id))
+  function defectOf(manifest: ResticSnapshot): Defect | undefined {
+    const found = [...withNeeded(snapshots, new Set([manifest]))]
+      .flatMap((one) => [one.id, ...tagValues(one, 'needs=')])
+      .map((id) => (stored.has(id) ? defects.get(id) : 'Missing'))
+    return found.includes('Corrupt') ? 'Corrupt' : found.find(Boolean)
+  }
+  // The newest manifest of a backup decides, because an earlier one may be truncated.
+  const manifests = snapshots.filter(({ file }) => file === MANIFEST_FILE)
+  return new Map(manifests.map((manifest) => [backupOf(manifest), defectOf(manifest)]))
 }
 
 /**

@@ -2,7 +2,9 @@
  * Defines the dependencies, result type and progress reporting that all backup jobs on a node
  * share.
  */
+
 import type { ItemStatus } from '@keelson/shared/node-items'
+import { BackupError } from '@keelson/shared/restic'
 import type { Environment, NodeStorage } from '../../reconcile/index.ts'
 
 /** What a running job can use. */
@@ -16,6 +18,16 @@ export interface JobContext {
 
 /** The status of a job that succeeded. */
 export type JobResult = ItemStatus<'backupJob'>
+
+/** A failure that has results to report besides its message. */
+export class JobError extends BackupError {
+  readonly result: JobResult
+
+  constructor({ details, failure, message }: BackupError, result: JobResult) {
+    super(failure, message, { details })
+    this.result = result
+  }
+}
 
 /** Starts a phase of a job, and returns a function that adds to its progress. */
 export function startProgress(

@@ -4,11 +4,22 @@
  */
 import { createHash } from 'node:crypto'
 import type { ManifestDisk } from '@keelson/shared/backup-format'
-import { BackupError, type Repository } from '@keelson/shared/restic'
+import { BackupError, isFailure, type Repository } from '@keelson/shared/restic'
 import { readQcow2 } from '../qcow2/index.ts'
 import { layerFile } from './catalog.ts'
 import { type JobContext, startProgress } from './context.ts'
 import { listSnapshots, readManifest, requireLayers } from './manifests.ts'
+
+/** A layer's data is missing or corrupt. */
+export class LayerError extends BackupError {
+  /** The ID of its restic snapshot. */
+  readonly layer: string
+
+  constructor(layer: string, message: string, details: readonly string[] = []) {
+    super('Damaged', message, { details })
+    this.layer = layer
+  }
+}
 
 /** The length of all layers of the disks. */
 export function downloadBytes(disks: readonly ManifestDisk[]): number {
@@ -24,13 +35,17 @@ export async function* downloadLayer(
 ): AsyncGenerator<Buffer> {
   const { id, sha256 } = disk.layers[index]!
   const hash = createHash('sha256')
-  for await (const chunk of repository.read(id, layerFile(index))) {
-    hash.update(chunk)
-    advance(chunk.length)
-    yield chunk
+  try {
+    for await (const chunk of repository.read(id, layerFile(index))) {
+      hash.update(chunk)
+      advance(chunk.length)
+      yield chunk
+    }
+  } catch (error) {
+    throw isFailure(error, 'Damaged') ? new LayerError(id, error.message, error.details) : error
   }
   if (hash.digest('hex') !== sha256)
-    throw new BackupError('Damaged', `layer ${index} of disk "${disk.name}" has a wrong checksum`)
+    throw new LayerError(id, `layer ${index} of disk "${disk.name}" has a wrong checksum`)
 }
 
 /** Decodes everything that a restore would, and discards it. */

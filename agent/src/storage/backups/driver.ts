@@ -7,7 +7,7 @@ import { decodeItem, type ItemSpec } from '@keelson/shared/node-items'
 import { BackupError } from '@keelson/shared/restic'
 import type { Timer } from '@keelson/shared/runtime'
 import { type BatchDriver, type DriverContext, describeError } from '../../reconcile/index.ts'
-import type { JobContext } from './context.ts'
+import { type JobContext, JobError } from './context.ts'
 import { type JobReport, openResultStore } from './results.ts'
 import { runTask } from './tasks.ts'
 
@@ -157,5 +157,6 @@ function conflicts(a: JobSpec['task'], b: JobSpec['task']): boolean {
 
 function failed(error: unknown): JobReport {
   const failure = error instanceof BackupError ? error.failure : 'Other'
-  return { phase: 'Failed', message: describeError(error), status: { failure } }
+  const result = error instanceof JobError ? error.result : {}
+  return { phase: 'Failed', message: describeError(error), status: { ...result, failure } }
 }

@@ -10,7 +10,13 @@ import {
 } from '@keelson/shared/backup-format'
 import { isCode } from '@keelson/shared/errors'
 import type { BackupTask } from '@keelson/shared/node-items'
-import { BackupError, type Repository, type ResticSnapshot } from '@keelson/shared/restic'
+import {
+  BackupError,
+  pruneDespiteDamage,
+  type Repository,
+  type ResticSnapshot,
+  repairRepository,
+} from '@keelson/shared/restic'
 import { backupOf, committedBackups, MANIFEST_FILE, planDeletion, tagsFor } from './catalog.ts'
 
 /** Stores the manifest, which makes the backup complete. */
@@ -79,7 +85,10 @@ export async function deleteBackups(
   const snapshots = await listSnapshots(repository)
   // restic skips a snapshot that it cannot read, whose layers would then look unused.
   const read = new Set(snapshots.map(({ id }) => id))
-  const unread = [...(await repository.snapshotIds())].find((id) => !read.has(id))
+  const findUnread = async (): Promise<string | undefined> =>
+    [...(await repository.snapshotIds())].find((id) => !read.has(id))
+  if (await findUnread()) await repairRepository(repository, 'Sample')
+  const unread = await findUnread()
   if (unread !== undefined)
     throw new BackupError(
       'Other',
@@ -88,5 +97,5 @@ export async function deleteBackups(
   const kept = partialOnly ? committedBackups(snapshots) : new Set<string>()
   const deleted = backups.filter((backup) => !kept.has(backup))
   for (const ids of planDeletion(snapshots, deleted)) await repository.forget(ids)
-  await repository.prune()
+  await pruneDespiteDamage(repository)
 }

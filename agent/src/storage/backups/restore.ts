@@ -11,6 +11,7 @@ import type { Repository } from '@keelson/shared/restic'
 import {
   BATCH_BYTES,
   type Bitmap,
+  type ClusterMap,
   createBitmap,
   createClusterMap,
   type Extent,
@@ -43,30 +44,35 @@ export async function restoreDisk(
   if ((await device.sizeBytes()) < disk.sizeBytes)
     throw new KeelsonError('OUT_OF_RANGE', `the new volume is smaller than disk "${disk.name}"`)
 
-  if (await writeAndCompare(repository, disk, device, context)) return
+  const whole = createClusterMap(disk.sizeBytes, BATCH_BYTES)
+  whole.mark('Data', 0, disk.sizeBytes)
+  const compared = task.isZeroed ? createClusterMap(disk.sizeBytes) : whole
+  if (await writeAndCompare(repository, disk, device, compared, context)) return
   // A pool that does not zero new blocks leaves old data where nothing was written.
   context.log.warn({ path }, 'the restored volume differs from the backup; erasing it to try again')
-  for await (const extent of readDevice(device, disk, 'erasing', context)) {
+  for await (const extent of readDevice(device, whole, 'erasing', context)) {
     for (const { data, offsetBytes } of withoutHoles(extent))
       await device.write(data.fill(0), offsetBytes)
   }
-  if (await writeAndCompare(repository, disk, device, context)) return
+  if (await writeAndCompare(repository, disk, device, whole, context)) return
   throw new KeelsonError(
     'DATA_LOSS',
     `disk "${disk.name}" does not read back as it was written; check the disks of the pool`,
   )
 }
 
+/** Reads back the ranges in `compared`, to which it adds those that it writes. */
 async function writeAndCompare(
   repository: Repository,
   disk: ManifestDisk,
   device: BlockDevice,
+  compared: ClusterMap,
   context: JobContext,
 ): Promise<boolean> {
-  const expected = await writeLayers(repository, disk, device, context)
+  const expected = await writeLayers(repository, disk, device, compared, context)
   await device.flush()
   let actual = 0
-  for await (const extent of readDevice(device, disk, 'reading back', context))
+  for await (const extent of readDevice(device, compared, 'reading back', context))
     actual = addChecksum(actual, extent)
   return actual === expected
 }
@@ -76,6 +82,7 @@ async function writeLayers(
   repository: Repository,
   disk: ManifestDisk,
   device: BlockDevice,
+  written: ClusterMap,
   context: JobContext,
 ): Promise<number> {
   const advance = startProgress(context, 'restoring', downloadBytes([disk]))
@@ -85,6 +92,7 @@ async function writeLayers(
   async function write(extents: readonly Extent[]): Promise<void> {
     const visible = extents.flatMap((extent) => uncovered(extent, covered)).flatMap(withoutHoles)
     const writes = visible.map(({ data, offsetBytes }) => device.write(data, offsetBytes))
+    for (const { data, offsetBytes } of visible) written.mark('Data', offsetBytes, data.length)
     checksum = visible.reduce(addChecksum, checksum)
     await Promise.all(writes)
   }
@@ -103,14 +111,15 @@ async function writeLayers(
 
 async function* readDevice(
   device: BlockDevice,
-  { sizeBytes }: ManifestDisk,
+  map: ClusterMap,
   activity: string,
   context: JobContext,
 ): AsyncGenerator<Extent> {
-  const advance = startProgress(context, activity, sizeBytes)
-  const whole = createClusterMap(sizeBytes, BATCH_BYTES)
-  whole.mark('Data', 0, sizeBytes)
-  for await (const { extents } of readBatches(whole, device)) {
+  let clusters = 0
+  for (const [start, end] of map.data.runs()) clusters += end - start
+  const totalBytes = Math.min(map.sizeBytes, clusters * map.clusterBytes)
+  const advance = startProgress(context, activity, totalBytes)
+  for await (const { extents } of readBatches(map, device)) {
     context.signal.throwIfAborted()
     for (const extent of extents) {
       yield extent

@@ -1,36 +1,65 @@
 /**
- * Checks access to a backup target (an S3 bucket or directory), and lists the complete backups in
- * it.
+ * Checks access to a backup target (an S3 bucket or directory), and lists the backups in it with
+ * their health.
  */
+
 import { type BackupManifest, SOURCE_REPOSITORY, sourceAccess } from '@keelson/shared/backup-format'
-import type { BackupTargetAccess, BackupTask } from '@keelson/shared/node-items'
+import type { BackupTargetAccess, BackupTask, RepositoryHealth } from '@keelson/shared/node-items'
 import {
-  BackupError,
+  isFailure,
   isTarget,
   listTarget,
   openRepository,
+  type Repository,
   requireTarget,
 } from '@keelson/shared/restic'
 import { describeError } from '../../reconcile/index.ts'
 import { committedBackups } from './catalog.ts'
-import type { JobContext, JobResult } from './context.ts'
-import { listSnapshots, readManifest, requireLayers } from './manifests.ts'
+import { type JobContext, JobError, type JobResult } from './context.ts'
+import { healthOf, type Survey, surveyRepository } from './health.ts'
+import { readManifest, requireLayers } from './manifests.ts'
+import {
+  claimTarget,
+  readMarkers,
+  requireDurable,
+  requireWriter,
+  setMarkers,
+  testWrite,
+} from './markers.ts'
 
 const PAGE_BACKUPS = 20
+const PAGE_REPOSITORIES = 20
 const PAGE_BYTES = 256 * 1024
 const MAX_PROBLEMS = 20
+/** Sorts after every backup UID. */
+const REPOSITORY_END = '~'
 
-/** Tests the credentials and the recovery key. */
+/** Tests the credentials and the recovery key, and whether the target can be written. */
 export async function checkTarget(
   target: BackupTargetAccess,
   task: BackupTask<'Check'>,
   context: JobContext,
 ): Promise<JobResult> {
   const marker = openRepository(target, task.repository, context)
-  if (task.create && !(await isTarget(target, context.signal))) await marker.ensure()
+  if (task.create && !(await isTarget(target, context.signal))) {
+    await requireDurable(target, context)
+    await marker.ensure()
+  }
   await requireTarget(target, context.signal)
   await marker.snapshots()
-  return { repositories: (await listRepositories(target, context)).length }
+  const repositories = (await listRepositories(target, context)).length
+  if (!target.writer) return { repositories }
+  try {
+    await requireDurable(target, context)
+    await claimTarget(target, target.writer, task.takeOver ?? false, context)
+    await setMarkers(target, 'deleted-', Object.entries(task.deletedSources ?? {}), context)
+    await testWrite(target, context)
+    return { repositories }
+  } catch (error) {
+    if (!isFailure(error, 'Denied', 'Full', 'Other')) throw error
+    const result = error instanceof JobError ? error.result : {}
+    return { ...result, repositories, writeError: describeError(error) }
+  }
 }
 
 /** Returns one page of complete backups. A damaged repository does not hide the others. */
@@ -43,34 +72,68 @@ export async function scanTarget(
   const known = new Set(task.known)
   const found: { repository: string; manifest: BackupManifest }[] = []
   const problems: string[] = []
+  const health: RepositoryHealth[] = []
+  const deleted = new Set(await readMarkers(target, 'deleted-', context))
+  const isFull = (): boolean =>
+    found.length >= PAGE_BACKUPS || JSON.stringify([found, health]).length >= PAGE_BYTES
+  let lastError = ''
 
   async function tolerate<T>(subject: string, read: () => Promise<T>): Promise<T | undefined> {
     try {
       return await read()
     } catch (error) {
       context.signal.throwIfAborted()
-      if (error instanceof BackupError && error.failure === 'Unreachable') throw error
-      if (problems.length < MAX_PROBLEMS) problems.push(`${subject}: ${describeError(error)}`)
+      if (isFailure(error, 'Unreachable')) throw error
+      await requireTarget(target, context.signal)
+      lastError = describeError(error)
+      if (problems.length < MAX_PROBLEMS) problems.push(`${subject}: ${lastError}`)
       return undefined
     }
   }
 
   for (const name of await listRepositories(target, context)) {
-    if (name < lastRepository) continue
+    if (name < lastRepository || task.after === `${name}/${REPOSITORY_END}`) continue
     const repository = openRepository(target, sourceAccess(task.dataKey, name), context)
-    const snapshots = (await tolerate(name, () => listSnapshots(repository))) ?? []
-    for (const backup of [...committedBackups(snapshots)].sort()) {
+    const survey = await tolerate(name, () => surveyAndReindex(repository, task, context))
+    const unreadable = { repository: name, intact: [], damaged: [], error: lastError }
+    const state = survey ? healthOf(repository, survey) : unreadable
+    health.push({ ...state, isSourceDeleted: deleted.has(name) })
+    const snapshots = survey?.snapshots.filter(({ id }) => !survey.defects.has(id)) ?? []
+    for (const backup of [...committedBackups(survey?.snapshots ?? [])].sort()) {
       if (known.has(backup) || (name === lastRepository && backup <= lastBackup)) continue
       await tolerate(`${name}/${backup}`, async () => {
         const manifest = await readManifest(repository, snapshots, backup)
         await requireLayers(repository, manifest.disks)
         found.push({ repository: name, manifest })
       })
-      if (found.length >= PAGE_BACKUPS || JSON.stringify(found).length >= PAGE_BYTES)
-        return { found, problems, next: `${name}/${backup}` }
+      if (isFull()) return { found, health, problems, next: `${name}/${backup}` }
     }
+    if (isFull() || health.length >= PAGE_REPOSITORIES)
+      return { found, health, problems, next: `${name}/${REPOSITORY_END}` }
   }
-  return { found, problems }
+  await requireTarget(target, context.signal)
+  return { found, health, problems }
+}
+
+/** A new index brings back the backups whose packs exist, as after the loss of an index file. */
+async function surveyAndReindex(
+  repository: Repository,
+  { readData = false }: BackupTask<'Scan'>,
+  context: JobContext,
+): Promise<Survey> {
+  const readsAll = typeof readData === 'boolean' ? readData : readData.includes(repository.name)
+  const depth = readsAll ? 'All' : 'Sample'
+  const survey = await surveyRepository(repository, depth)
+  // A new index omits truncated packs, whose intact blobs only the next upload's repair saves.
+  if (!survey.hasIndexGaps || survey.salvage.length > 0 || !repository.target.writer) return survey
+  try {
+    await requireWriter(repository.target, context)
+    await repository.rebuildIndex()
+  } catch (err) {
+    context.log.debug({ err }, 'cannot rebuild the index')
+    return survey
+  }
+  return surveyRepository(repository, depth)
 }
 
 async function listRepositories(

@@ -2,11 +2,14 @@
  * Dispatches a backup job to the handler for its task: check, scan, upload, commit, restore, verify
  * or delete.
  */
+
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { openRepository, requireTarget } from '@keelson/shared/restic'
 import type { JobContext, JobResult } from './context.ts'
 import { verifyBackup } from './download.ts'
+import { throwWithHealth } from './health.ts'
 import { commitBackup, deleteBackups } from './manifests.ts'
+import { requireDurable, requireWriter, withReserve } from './markers.ts'
 import { restoreDisk } from './restore.ts'
 import { checkTarget, scanTarget } from './scan.ts'
 import { uploadLayer } from './upload.ts'
@@ -22,18 +25,26 @@ export async function runTask(
   const repository = openRepository(target, task.repository, context)
   switch (task.type) {
     case 'Upload':
+      await requireDurable(target, context)
+      await requireWriter(target, context)
       return uploadLayer(repository, task, context)
     case 'Commit':
+      await requireWriter(target, context)
       await commitBackup(repository, task.manifest)
       return {}
     case 'Restore':
-      await restoreDisk(repository, task, context)
+      await restoreDisk(repository, task, context).catch((error) =>
+        throwWithHealth(repository, error),
+      )
       return {}
     case 'Verify':
-      await verifyBackup(repository, task.backup, context)
+      await verifyBackup(repository, task.backup, context).catch((error) =>
+        throwWithHealth(repository, error),
+      )
       return {}
     case 'Delete':
-      await deleteBackups(repository, task)
+      await requireWriter(target, context)
+      await withReserve(target, context, () => deleteBackups(repository, task))
       return {}
   }
 }

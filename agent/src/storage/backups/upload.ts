@@ -3,12 +3,14 @@ import { createHash } from 'node:crypto'
 import { type BackupLayer, MAX_LAYERS } from '@keelson/shared/backup-format'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { BackupTask } from '@keelson/shared/node-items'
-import type { Repository } from '@keelson/shared/restic'
+import { listFiles, type Repository, repairRepository } from '@keelson/shared/restic'
 import type { RangeSink, SnapshotSource } from '../../reconcile/index.ts'
 import { type ClusterMap, clusterSizeFor, createClusterMap, writeQcow2 } from '../qcow2/index.ts'
 import { openBlockDevice } from '../transfer/index.ts'
 import { layerFile, tagsFor } from './catalog.ts'
 import { type JobContext, type JobResult, startProgress } from './context.ts'
+import { healthOf, surveyRepository } from './health.ts'
+import { listSnapshots } from './manifests.ts'
 
 type Upload = BackupTask<'Upload'>
 
@@ -28,7 +30,9 @@ export async function uploadLayer(
   const snapshot = context.storage.snapshot(task.snapshotUid)
   if (!snapshot) throw new KeelsonError('NOT_FOUND', 'the snapshot to back up was deleted')
   await repository.ensure()
-  const stored = await repository.snapshotIds()
+  context.onProgress('checking the target', 0, 0)
+  const hasDamage = await prepareRepository(repository, task)
+  const stored = hasDamage ? await intactSnapshots(repository) : await repository.snapshotIds()
   let result: JobResult = {}
   await snapshot.read(async (path) => {
     const plan =
@@ -37,7 +41,25 @@ export async function uploadLayer(
     const layer = await storeLayer(repository, task.backup, path, plan, context)
     result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
   })
-  return result
+  if (!hasDamage && result.layers!.length > 1) return result
+  // Earlier backups may be gone, or whole again now that their lost chunks were uploaded.
+  const survey = hasDamage
+    ? await surveyRepository(repository, 'Sample')
+    : { snapshots: stored.size > 0 ? await listSnapshots(repository) : [], defects: new Map() }
+  return { ...result, health: [healthOf(repository, survey)] }
+}
+
+/** Keeps restic from deduplicating against lost data. Returns whether there is damage. */
+async function prepareRepository(repository: Repository, { readData }: Upload): Promise<boolean> {
+  const { name, options, target } = repository
+  const hasIndex = (await listFiles(target, `${name}/index`, options.signal)).size > 0
+  if (!hasIndex && (await repository.snapshotIds()).size === 0) return false
+  return repairRepository(repository, readData ? 'All' : 'Sample')
+}
+
+async function intactSnapshots(repository: Repository): Promise<ReadonlySet<string>> {
+  const { defects, snapshots } = await surveyRepository(repository, 'Sample')
+  return new Set(snapshots.map(({ id }) => id).filter((id) => !defects.has(id)))
 }
 
 async function planIncremental(

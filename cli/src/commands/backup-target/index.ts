@@ -1,8 +1,10 @@
 /** `keelson backup-target`: manage the S3 buckets and directories that hold backups. */
+
 import { defineNoun } from '../../noun/index.ts'
 import { create } from './create.ts'
 import { backupTargetKind } from './kind.ts'
 import { scan } from './scan.ts'
+import { takeOver } from './take-over.ts'
 import { update } from './update.ts'
 import { waitForScan } from './wait.ts'
 
@@ -27,5 +29,5 @@ export const backupTarget = defineNoun(
         'manifests contain no secrets; set the recovery key with "keelson backup-target update"',
     },
   },
-  [create, update, scan],
+  [create, update, scan, takeOver],
 )

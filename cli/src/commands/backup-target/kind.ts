@@ -18,7 +18,7 @@ export const backupTargetKind: Kind<BackupTarget> = {
     { title: 'PHASE', cell: phaseOf, tone: toneOf },
     { title: 'READ-ONLY', cell: ({ spec }) => yesNo(spec?.readOnly) },
     ...metaColumns<BackupTarget>(nowMs),
-    { title: 'MESSAGE', cell: ({ status }) => status?.message ?? '' },
+    { title: 'MESSAGE', cell: ({ status }) => status?.message || (status?.writeError ?? '') },
   ],
   describe(target, to, nowMs) {
     const { meta, spec, status } = target
@@ -29,6 +29,13 @@ export const backupTargetKind: Kind<BackupTarget> = {
       ['Region', spec?.region ?? ''],
       ['Phase', phaseOf(target), toneOf(phaseOf(target))],
       ['Message', status?.message ?? ''],
+      ['Write error', status?.writeError ?? ''],
+      [
+        'Written by',
+        status?.otherWriter
+          ? `cluster ${status.otherWriter}; to replace it: keelson backup-target take-over ${meta?.name}`
+          : '',
+      ],
       ['Read-only', yesNo(spec?.readOnly)],
       ['Bandwidth per job', bandwidth ? `${size(bandwidth)}/s` : 'unlimited'],
       ['Jobs per node', count(spec?.maxJobsPerNode)],

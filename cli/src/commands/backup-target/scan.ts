@@ -1,7 +1,7 @@
 /** `keelson backup-target scan`: check a backup target and import the backups in it. */
 import { BackupTargetServiceService } from '@keelson/shared/api'
 import { requireResponseField } from '../../resource/index.ts'
-import { argument, defineVerb, waitFlags } from '../../verb/index.ts'
+import { argument, defineVerb, toggle, waitFlags } from '../../verb/index.ts'
 import { printTarget } from './wait.ts'
 
 /** `backup-target scan`. */
@@ -9,13 +9,20 @@ export const scan = defineVerb({
   name: 'scan',
   summary: 'check a backup target and import the backups in it',
   description:
-    'Use this to see new backups of another cluster, or after restoring the cluster state.',
+    'Marks the backups whose data is missing or corrupt as Damaged, and imports those that the ' +
+    'cluster does not list. The cluster also scans each target every 6 hours.',
   args: { name: argument('name of the backup target', 'backup-target') },
-  flags: { ...waitFlags },
-  examples: ['backup-target scan offsite'],
+  flags: {
+    readData: toggle('compare the checksums of all data instead of a sample'),
+    ...waitFlags,
+  },
+  examples: ['backup-target scan offsite', 'backup-target scan nas --read-data --timeout 8h'],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const response = await client.call(BackupTargetServiceService.scanBackupTarget, { name })
+    const response = await client.call(BackupTargetServiceService.scanBackupTarget, {
+      name,
+      readData: flags.readData,
+    })
     await printTarget(
       session,
       requireResponseField(response.backupTarget, `backup target "${name}"`),

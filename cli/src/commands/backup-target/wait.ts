@@ -1,7 +1,9 @@
 /** Waits for the scan of a backup target, and prints the target. */
-import { BackupTarget, BackupTargetPhase } from '@keelson/shared/api'
+
+import { type Backup, BackupTarget, BackupTargetPhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { waiterFor } from '../../noun/index.ts'
+import { plural } from '@keelson/shared/model'
+import { listAll, waiterFor } from '../../noun/index.ts'
 import { rowView } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { backupTargetKind } from './kind.ts'
@@ -22,7 +24,7 @@ export async function printTarget(
   session: Session,
   begun: BackupTarget,
   wait: boolean,
-): Promise<void> {
+): Promise<BackupTarget> {
   const waits = wait && begun.status?.scanning
   const timeoutMs = session.givenTimeoutMs ?? SCAN_TIMEOUT_MS
   const target = waits ? await waitForScan({ ...session, timeoutMs }, begun, 'ready') : begun
@@ -40,4 +42,19 @@ export async function printTarget(
     )
   const json = { backupTarget: BackupTarget.toJSON(target) }
   await session.print(rowView(backupTargetKind, target, json))
+  if (waits) await warnOfProblems(session, target)
+  return target
+}
+
+async function warnOfProblems(session: Session, { meta, status }: BackupTarget): Promise<void> {
+  if (status?.otherWriter)
+    session.progress.warn(
+      `cluster ${status.otherWriter} writes to this target, so this cluster can only restore; if that cluster is gone: keelson backup-target take-over ${meta?.name}`,
+    )
+  const where = [`spec.target=${meta?.name}`, 'status.damaged=true']
+  const { items } = await listAll<Backup>(session, 'Backup', { where })
+  if (items.length > 0)
+    session.progress.warn(
+      `${plural(items.length, 'backup')} cannot be restored: keelson backup list --where status.damaged=true`,
+    )
 }

@@ -57,6 +57,7 @@ export const backupKind: Kind<Backup> = {
       ...identityFields(meta),
       ['Source', sourceOf(item)],
       ['Source UID', status?.sourceUid ?? ''],
+      ['Source deleted', timeAndAge(status?.sourceDeletedAt, nowMs)],
       ['Target', spec?.target ?? ''],
       ['Phase', backupPhase(item), tone(backupPhase(item))],
       ['Message', status?.message ?? ''],

@@ -84,6 +84,13 @@ export const scheduleKind: Kind<Schedule> = {
       ['Selector', spec?.selector ?? ''],
       ['Source tenants', spec?.sourceTenants.join(', ') ?? ''],
       ['Keep', retentionText(spec)],
+      ['Keep deleted', spec?.keepDeletedDays ? plural(spec.keepDeletedDays, 'day') : ''],
+      [
+        'Held',
+        status?.heldCount
+          ? `${status.heldCount}, until: keelson schedule run ${meta?.name} --release-held`
+          : '',
+      ],
       ['Expired', expiredCount ? `${expiredCount}, which the next run deletes` : ''],
       ['Next run', nextRunAt ? `${timestamp(nextRunAt)} (${next})` : next],
       ['Last success', timeAndAge(lastSuccessAt, nowMs)],

@@ -8,7 +8,14 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'
 import { outcomeView, requireResponseField } from '../../resource/index.ts'
-import { argument, defineVerb, mutationFlags, type Session, waitFlags } from '../../verb/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutationFlags,
+  type Session,
+  toggle,
+  waitFlags,
+} from '../../verb/index.ts'
 import { previewOf, runCounts, scheduleKind } from './kind.ts'
 
 /** `schedule run`. */
@@ -19,15 +26,23 @@ export const run = defineVerb({
     'Works on a suspended schedule too, and applies the retention rules. Fails if a source ' +
     'still fails after its retries. The run continues if the command times out.',
   args: { name: argument('name of the schedule', 'schedule') },
-  flags: { ...mutationFlags, ...waitFlags },
+  flags: {
+    releaseHeld: toggle('also expire what has been held since a restore of the cluster state'),
+    ...mutationFlags,
+    ...waitFlags,
+  },
   examples: ['schedule run nightly --timeout 2h', 'schedule run nightly --no-wait'],
-  async run({ args: { name }, flags: { dryRun, wait }, session }) {
+  async run({ args: { name }, flags: { dryRun, releaseHeld, wait }, session }) {
     const print = (schedule: Schedule, outcome: string): Promise<void> =>
       session.print(
         outcomeView(`schedule/${name}`, outcome, RunScheduleResponse.toJSON({ schedule })),
       )
     const client = await session.client()
-    const response = await client.call(ScheduleServiceService.runSchedule, { name, dryRun })
+    const response = await client.call(ScheduleServiceService.runSchedule, {
+      name,
+      dryRun,
+      releaseHeld,
+    })
     const started = requireResponseField(response.schedule, `schedule "${name}"`)
     if (dryRun) return print(started, `would run now: ${previewOf(started)}`)
     if (!wait) return print(started, 'started')

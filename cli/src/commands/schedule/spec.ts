@@ -47,6 +47,11 @@ export const specFlags = {
   keepDaily: keep('keep the newest of each day, for this many days'),
   keepWeekly: keep('keep the newest of each week, for this many weeks'),
   keepMonthly: keep('keep the newest of each month, for this many months'),
+  keepDeleted: wholeNumber(
+    'days',
+    'delete all backups of a VM or volume this long after its deletion (default: 0, never)',
+    [0, 3_650],
+  ),
   suspend: optionalToggle('resume the schedule; --suspend starts no further runs'),
 }
 
@@ -70,6 +75,7 @@ export function changedSpec(spec: ScheduleSpec, flags: SpecFlags): ScheduleSpec 
     keepDaily: flags.keepDaily ?? spec.keepDaily,
     keepWeekly: flags.keepWeekly ?? spec.keepWeekly,
     keepMonthly: flags.keepMonthly ?? spec.keepMonthly,
+    keepDeletedDays: flags.keepDeleted ?? spec.keepDeletedDays,
     suspended: flags.suspend ?? spec.suspended,
   }
 }

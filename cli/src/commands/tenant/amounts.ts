@@ -18,6 +18,7 @@ export const amountFlags = {
     (text) => pairOf(text, 'gold=100GiB', (amount) => BigInt(parseSize(amount))),
   ),
   snapshots: sizeBytes('quota for the total size of snapshots'),
+  backups: sizeBytes('quota for the data of backups, before compression'),
   machines: wholeNumber('count', 'maximum number of VMs', [0, 1_000_000]),
   networks: wholeNumber('count', 'networks', [0, 1_000_000]),
   outsideAddresses: wholeNumber(
@@ -56,6 +57,7 @@ export interface Amounts {
   readonly memory: bigint | undefined
   readonly storage: bigint | undefined
   readonly snapshots: bigint | undefined
+  readonly backups: bigint | undefined
   readonly machines: number | undefined
   readonly networks: number | undefined
   readonly outsideAddresses: number | undefined
@@ -72,6 +74,7 @@ export function withAmounts(quota: TenantResources, flags: Amounts): TenantResou
     ...(flags.memory !== undefined && { memoryBytes: flags.memory }),
     ...(flags.storage !== undefined && { storageBytes: flags.storage }),
     ...(flags.snapshots !== undefined && { snapshotBytes: flags.snapshots }),
+    ...(flags.backups !== undefined && { backupBytes: flags.backups }),
     ...(flags.machines !== undefined && { virtualMachines: flags.machines }),
     ...(flags.networks !== undefined && { networks: flags.networks }),
     ...(flags.outsideAddresses !== undefined && { outsideAddresses: flags.outsideAddresses }),
@@ -96,6 +99,7 @@ const PLAIN: readonly Sort[] = [
   { name: 'memory', read: ({ memoryBytes }) => memoryBytes, say: size },
   { name: 'storage', read: ({ storageBytes }) => storageBytes, say: size },
   { name: 'snapshots', read: ({ snapshotBytes }) => snapshotBytes, say: size },
+  { name: 'backups', read: ({ backupBytes }) => backupBytes, say: size },
   { name: 'machines', read: ({ virtualMachines }) => virtualMachines, say: count },
   { name: 'networks', read: ({ networks }) => networks, say: count },
   { name: 'external addresses', read: (one) => one.outsideAddresses, say: count },

@@ -21,7 +21,8 @@ import { agoOrNever } from './state.ts'
 
 const PAGE_SIZE = 200
 
-function stateOf({ backupCount, overdue }: BackupCoverage): StatusLabel {
+function stateOf({ backupCount, overdue, unavailableCount }: BackupCoverage): StatusLabel {
+  if (backupCount === 0 && unavailableCount) return ['bad', 'Target failed']
   if (backupCount === 0) return [overdue ? 'bad' : 'warn', 'No backup']
   return overdue ? ['warn', 'Overdue'] : ['ok', 'Backed up']
 }

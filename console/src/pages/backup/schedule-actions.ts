@@ -43,8 +43,14 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
     title: 'Run',
     done: 'started',
     method: 'RunSchedule',
-    commandOf: ({ meta }) => cli('schedule run', [meta.name]),
-    run: ({ meta: { name } }, _, dryRun) => callApi(runSchedule, { name, dryRun }).then(preview),
+    fieldsOf: (schedules) =>
+      schedules.some(({ status }) => status.heldCount)
+        ? [{ name: 'release', label: 'Expire held snapshots and backups', kind: 'flag' }]
+        : [],
+    commandOf: ({ meta }, { release }) =>
+      cli('schedule run', [meta.name], { 'release-held': Boolean(release) }),
+    run: ({ meta: { name } }, { release }, dryRun) =>
+      callApi(runSchedule, { name, dryRun, releaseHeld: Boolean(release) }).then(preview),
   },
   {
     title: 'Edit',

@@ -132,6 +132,15 @@ export function scheduleFields(spec?: ScheduleSpec): Field[] {
     },
     ...sourceFields(spec),
     ...retentionFields(spec),
+    {
+      name: 'keepDeletedDays',
+      label: 'Days to keep deleted sources',
+      kind: 'number',
+      initial: String(spec?.keepDeletedDays ?? ''),
+      placeholder: 'Forever',
+      errorPattern: /^spec\.keep_deleted_days/,
+      when: ({ action }) => action === 'Backup',
+    },
   ]
 }
 
@@ -149,6 +158,7 @@ export function scheduleSpec(values: Values): ScheduleSpec {
     keepDaily: Number(values.keepDaily),
     keepWeekly: Number(values.keepWeekly),
     keepMonthly: Number(values.keepMonthly),
+    keepDeletedDays: Number(values.keepDeletedDays ?? 0),
     suspended: Boolean(values.suspended),
   }
 }
@@ -167,6 +177,8 @@ export function scheduleFlags(spec: ScheduleSpec, before?: ScheduleSpec): Flags 
     select: spec.selector || (before?.selector && 'none'),
     'source-tenant': spec.sourceTenants.join() || (before?.sourceTenants[0] && 'none'),
     ...Object.fromEntries(kept.map((rule) => [kebabCase(rule), String(spec[rule])])),
+    'keep-deleted':
+      Boolean(spec.keepDeletedDays || before?.keepDeletedDays) && String(spec.keepDeletedDays),
     suspend: spec.suspended,
     'no-suspend': before?.suspended && !spec.suspended,
   }

@@ -219,10 +219,22 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     title: 'Scan',
     done: 'started',
     method: 'ScanBackupTarget',
-    commandOf: ({ meta }) => cli('backup-target scan', [meta.name]),
-    async run({ meta: { name } }, _, dryRun) {
-      if (!dryRun) await callApi(scanBackupTarget, { name })
+    fieldsOf: () => [{ name: 'readData', label: 'Read all data', kind: 'flag' }],
+    commandOf: ({ meta }, { readData }) =>
+      cli('backup-target scan', [meta.name], { 'read-data': Boolean(readData) }),
+    async run({ meta: { name } }, { readData }, dryRun) {
+      if (!dryRun) await callApi(scanBackupTarget, { name, readData: Boolean(readData) })
       return 'is checked, and backups that the cluster does not list are imported'
+    },
+  },
+  {
+    title: 'Take over',
+    done: 'started',
+    method: 'ScanBackupTarget',
+    commandOf: ({ meta }) => cli('backup-target take-over', [meta.name]),
+    async run({ meta: { name } }, _, dryRun) {
+      if (!dryRun) await callApi(scanBackupTarget, { name, takeOver: true })
+      return 'accepts backups from this cluster only; other clusters can still restore'
     },
   },
   {

@@ -9,6 +9,7 @@ import { CREATE_TARGET, TARGET_ACTIONS } from './target-actions.tsx'
 
 function stateOf({ spec, status }: BackupTarget): StatusLabel {
   if (status.scanning) return ['work', 'Scanning']
+  if (status.phase === 'Ready' && status.writeError) return ['warn', 'Not writable']
   if (status.phase === 'Ready') return ['ok', spec.readOnly ? 'Read-only' : 'Ready']
   return status.phase === 'Failed' ? ['bad', 'Failed'] : ['hold', 'Pending']
 }
@@ -36,7 +37,10 @@ export const BackupTargets = resourcePage({
       ({ spec: { bandwidthBytesPerSecond: limit } }) => (limit ? `${bytes(limit)}/s` : 'unlimited'),
     ],
   ],
-  sections: ({ of: { status } }) => (status.message ? <p class="note">{status.message}</p> : null),
+  sections: ({ of: { status } }) => {
+    const note = status.message || status.writeError
+    return note ? <p class="note">{note}</p> : null
+  },
   create: CREATE_TARGET,
   actions: TARGET_ACTIONS,
 })

@@ -33,6 +33,7 @@ const PLAIN: readonly Resource[] = [
   MEMORY,
   STORAGE,
   ['Snapshots', bytes, ({ snapshotBytes }) => snapshotBytes],
+  ['Backups', bytes, ({ backupBytes }) => backupBytes],
   ['VMs', count, ({ virtualMachines }) => virtualMachines],
   ['Networks', count, ({ networks }) => networks],
 ]

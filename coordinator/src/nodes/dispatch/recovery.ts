@@ -46,7 +46,7 @@ export function detectRollback(
   const isMember = state.nodes.has(node) && clusterId === state.cluster.get('info')?.clusterId
   if (!isAhead || !isMember || awaitsReport(state, node)) return []
   const isUnheard = (name: string) => name === node || !sessions.has(name)
-  const mark = (kind: 'node' | 'virtualMachine', name: string) =>
+  const mark = (kind: 'node' | 'virtualMachine' | 'schedule', name: string) =>
     submit(admission.plain('BeginRecovery', `node/${node}`, { kind, name }))
   const vms = [...state.virtualMachines.values()].filter(({ status }) => isUnheard(status.node))
   const others = state.nodes.sortedIds().filter((name) => name !== node && isUnheard(name))
@@ -54,6 +54,10 @@ export function detectRollback(
   return [
     ...others.map((name) => mark('node', name)),
     ...vms.map(({ meta }) => mark('virtualMachine', meta.name)),
+    ...state
+      .table('schedule')
+      .sortedIds()
+      .map((name) => mark('schedule', name)),
     mark('node', node),
   ]
 }

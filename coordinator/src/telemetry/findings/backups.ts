@@ -2,7 +2,7 @@
  * Reports damaged, overdue and missing backups of VMs and volumes, and failed backup targets and
  * schedules.
  */
-import { backupCoverage, type Coverage } from '../../kinds/index.ts'
+import { backupCoverage, type Coverage, countExpired, isMisdated } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'
 
@@ -17,7 +17,10 @@ export function backupFindings(state: StateView, now: number): readonly FindingG
   return [
     damagedBackups(state),
     failedTargets(state),
+    unwritableTargets(state),
     failedSchedules(state),
+    misdatedBackups(state, now),
+    heldRetention(state),
     overdueBackups(coverage),
     missingBackups(hasTarget ? coverage : [], now),
   ]
@@ -32,7 +35,7 @@ function damagedBackups(state: StateView): FindingGroup {
     command: 'keelson backup show {}',
     commandOfMany: 'keelson backup list --where status.damaged=true',
     effect: () =>
-      'newer backups may share the damage; repair the repository before you delete a damaged backup',
+      'it cannot be restored; create a new backup, then delete the damaged one or bring its data back',
     cases: [...state.table('dataBackup').values()]
       .filter(({ status }) => status.damaged && status.phase === 'Ready')
       .map(({ meta }) => ({ subject: `backup/${meta.name}` })),
@@ -53,6 +56,55 @@ function failedTargets(state: StateView): FindingGroup {
         subject: `backup-target/${meta.name}`,
         message: status.message,
       })),
+  }
+}
+
+function unwritableTargets(state: StateView): FindingGroup {
+  return {
+    reason: 'BackupTargetUnwritable',
+    urgency: 'Soon',
+    one: 'Backup target {} cannot be written',
+    many: '{} backup targets cannot be written',
+    command: 'keelson backup-target show {}',
+    commandOfMany: 'keelson backup-target list',
+    cases: [...state.table('dataBackupTarget').values()].flatMap(({ meta, status }) =>
+      status.phase === 'Ready' && status.writeError
+        ? { subject: `backup-target/${meta.name}`, message: status.writeError }
+        : [],
+    ),
+  }
+}
+
+function misdatedBackups(state: StateView, now: number): FindingGroup {
+  const subjects = [...state.table('dataBackup').values()]
+    .filter(({ meta, status }) => status.phase === 'Ready' && isMisdated(meta.createdAt, now))
+    .map(({ meta }) => `backup/${meta.name}`)
+  if (isMisdated(state.cluster.get('info')?.lastBackupAt ?? 0, now)) subjects.push('cluster/backup')
+  return {
+    reason: 'BackupMisdated',
+    urgency: 'Soon',
+    one: '{} is dated in the future',
+    many: '{} backups are dated in the future',
+    command: 'keelson backup list',
+    effect: () =>
+      "a coordinator's clock is or was wrong; such a backup neither counts as recent nor expires",
+    cases: subjects.map((subject) => ({ subject, name: subject })),
+  }
+}
+
+function heldRetention(state: StateView): FindingGroup {
+  return {
+    reason: 'ScheduleRetentionHeld',
+    urgency: 'Soon',
+    one: 'Schedule {} keeps expired snapshots or backups',
+    many: '{} schedules keep expired snapshots or backups',
+    command: 'keelson schedule run {} --release-held --dry-run',
+    commandOfMany: 'keelson schedule list',
+    effect: () =>
+      'the restore of the cluster state may have undone pins; pin them again, then release the rest',
+    cases: [...state.table('schedule').values()]
+      .filter((schedule) => schedule.heldBefore && countExpired(state, schedule).heldCount > 0)
+      .map(({ meta }) => ({ subject: `schedule/${meta.name}` })),
   }
 }
 
@@ -97,7 +149,11 @@ function missingBackups(coverage: readonly Coverage[], now: number): FindingGrou
     effect: () => 'replicas and snapshots do not survive the loss of the cluster',
     cases: coverage
       .filter(
-        (row) => row.backupCount === 0 && !row.scheduled && now - row.meta.createdAt > GRACE_MS,
+        (row) =>
+          row.backupCount === 0 &&
+          !row.unavailableCount &&
+          !row.scheduled &&
+          now - row.meta.createdAt > GRACE_MS,
       )
       .map(({ subject }) => ({ subject, name: subject })),
   }

@@ -30,13 +30,21 @@ export function backupMetrics(state: StateView, now: number): readonly Metric[] 
     ),
     gauge(
       'backup_newest_timestamp_seconds',
-      'Unix time of the newest good backup of the VM or volume; 0 if it has none.',
+      'Unix time of the newest restorable backup of the VM or volume; 0 if it has none.',
       perSource(({ lastBackupAt }) => seconds(lastBackupAt)),
     ),
     gauge(
       'backup_restored_timestamp_seconds',
       'Unix time at which a backup of the VM or volume was last restored; 0 if none was.',
       perSource(({ lastRestoreAt }) => seconds(lastRestoreAt)),
+    ),
+    gauge(
+      'backup_target_scanned_timestamp_seconds',
+      'Unix time at which the backups were last compared with the target; 0 if they never were.',
+      [...state.table('dataBackupTarget').values()].map(({ meta, status }) => ({
+        labels: { target: meta.name },
+        value: seconds(status.scannedAt),
+      })),
     ),
     gauge(
       'cluster_backup_timestamp_seconds',

@@ -44,6 +44,14 @@ export function isExpendable({ meta }: Pick<Snapshot, 'meta'>): boolean {
   return meta.labels[EXPENDABLE_LABEL] === 'true'
 }
 
+/** Set on a backup's snapshot once it only serves as the base of the next backup. */
+export const BASE_LABEL = 'keelson.io/backup-base'
+
+/** A base reserves no capacity in its pool: it is deleted when the capacity is needed. */
+export function isBackupBase({ meta }: Pick<Snapshot, 'meta'>): boolean {
+  return BASE_LABEL in meta.labels && isHidden(meta.name)
+}
+
 /** Whether a snapshot of that name is not for users. */
 export function isHidden(name: string): boolean {
   return HIDDEN.test(name)

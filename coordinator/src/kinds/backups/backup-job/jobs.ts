@@ -70,6 +70,7 @@ export function startJob(
     secretAccessKey,
     bandwidthBytesPerSecond: spec.bandwidthBytesPerSecond,
     maxJobs: spec.maxJobsPerNode,
+    writer: spec.readOnly ? undefined : draft.get('cluster', 'info')?.clusterId,
   }
   draft.put('dataBackupJob', id, {
     id,
@@ -81,6 +82,7 @@ export function startJob(
     message: '',
     status: {},
     updatedAt: draft.stamp.now,
+    startRevision: draft.state.revision,
   })
   draft.touchNode(node)
 }

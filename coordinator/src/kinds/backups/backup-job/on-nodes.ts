@@ -1,7 +1,9 @@
 /** Sends jobs to their nodes and stores the reports. The backup controller acts on them. */
+
 import { sameData } from '@keelson/shared/model'
 import type { DirectOnNodes } from '../../common/on-nodes.ts'
 import { jobsOn } from './jobs.ts'
+import { recordJobResult } from './target-state.ts'
 
 /** A job's record names its node. */
 export const onNodes: DirectOnNodes<'backupJob'> = {
@@ -24,6 +26,7 @@ export const onNodes: DirectOnNodes<'backupJob'> = {
     const next = { ...job, message: text, phase, status }
     if (!sameData(next, job))
       draft.put('dataBackupJob', name, { ...next, updatedAt: draft.stamp.now })
+    recordJobResult(draft, next)
   },
   removed: (draft, { name }) => draft.remove('dataBackupJob', name),
   forgetNode(draft, node) {

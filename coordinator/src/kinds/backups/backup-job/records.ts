@@ -9,7 +9,7 @@ import type { ItemPart, ItemSpec } from '@keelson/shared/node-items'
 declare module '../../../state/records.ts' {
   interface RecordTypes {
     readonly dataBackup: BackupRecord
-    readonly dataBackupTarget: BackupTarget
+    readonly dataBackupTarget: TargetRecord
     /** By the name of the target. */
     readonly dataBackupSecret: BackupSecrets
     /** By `<owner>/<step>`. */
@@ -29,6 +29,22 @@ export interface BackupSecrets {
   readonly secretAccessKey: string
 }
 
+/** What a scan does besides the usual. */
+export interface ScanOptions {
+  /** Read all data instead of a sample: of every repository, or of these. */
+  readonly readData?: boolean | readonly string[] | undefined
+  readonly takeOver?: boolean | undefined
+}
+
+/** A target, with the fields that the API does not show. */
+export interface TargetRecord extends BackupTarget {
+  /** Of the running scan. */
+  readonly scan?: ScanOptions | undefined
+  readonly nextScanAt?: number
+  /** Repositories with corrupt data, which the next scan reads in full. */
+  readonly suspects?: readonly string[] | undefined
+}
+
 /** A backup, with the fields that the API does not show. */
 export interface BackupRecord extends Backup {
   readonly repository: string
@@ -40,6 +56,15 @@ export interface BackupRecord extends Backup {
   readonly hasData: boolean
   /** Its repository has damage, so the next backup must be a full one. */
   readonly endsChain?: true
+  /**
+   * Describes `status.damaged`, and defaults to Corrupt. Only Missing data can be seen to be back
+   * without reading it. Contained is corrupt data that new backups can no longer share.
+   */
+  readonly defect?: 'Missing' | 'Corrupt' | 'Contained'
+  /** What counts against its tenant's quota; by default, its own layers. See `backup/quota.ts`. */
+  readonly chargedBytes?: number
+  /** An administrator's schedule created it, so no quota stops it. */
+  readonly ignoresQuota?: true
   /** See `interrupted.ts`. */
   readonly isInterrupted?: true
 }
@@ -65,6 +90,8 @@ export interface BackupJob {
   readonly message: string
   readonly status: ItemPart<'backupJob', 'status'>
   readonly updatedAt: number
+  /** The store's revision at its start. Its report says nothing about later backups. */
+  readonly startRevision?: number
 }
 
 /** A restore in progress. After a failure it remains until its objects are being deleted. */

@@ -2,7 +2,7 @@
 import type { BackupTargetSpec } from '@keelson/shared/model'
 import type { CreateFields, ReplaceSpecFields } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
-import type { BackupSecrets } from '../backup-job/records.ts'
+import type { BackupSecrets, ScanOptions } from '../backup-job/records.ts'
 import { backupTargets } from './resource.ts'
 import { decideSetSecrets } from './secrets.ts'
 import {
@@ -20,7 +20,7 @@ declare module '../../common/command.ts' {
     readonly CreateBackupTarget: CreateFields<BackupTargetSpec>
     readonly UpdateBackupTarget: ReplaceSpecFields<BackupTargetSpec>
     readonly SetBackupTargetSecrets: BackupSecrets & { readonly name: string }
-    readonly ScanBackupTarget: { readonly name: string }
+    readonly ScanBackupTarget: ScanOptions & { readonly name: string }
     readonly DeleteBackupTarget: { readonly name: string }
     readonly AdvanceBackupTarget: { readonly name: string }
   }

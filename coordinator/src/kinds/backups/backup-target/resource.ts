@@ -18,7 +18,8 @@ export const backupTargets = defineResource({
   present(target, { isTenant }) {
     if (!isTenant) return target
     const spec = { ...target.spec, location: '', region: '' }
-    return { ...target, spec, status: { ...target.status, message: '' } }
+    const { otherWriter: _writer, writeError: _error, ...status } = target.status
+    return { ...target, spec, status: { ...status, message: '' } }
   },
   written: {
     codec: backupTargetSpecCodec,

@@ -1,13 +1,15 @@
 /** Creates, changes and deletes backup targets. */
+
 import { type BackupTarget, sameData } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
-import { backupsIn, findTarget } from '../backup/lookup.ts'
+import { backupsIn, findTarget, refuseReadOnly } from '../backup/lookup.ts'
 import { pruneOwner } from '../backup/prune.ts'
 import { endJobs } from '../backup-job/jobs.ts'
+import { markDeletedSources } from './deleted-sources.ts'
 import { advanceScan, beginScan } from './scan.ts'
 
 /** Backups that one transaction forgets. Each may also end a job. */
@@ -62,22 +64,31 @@ export function decideUpdateTarget(
   const generation = before.meta.generation + 1
   const target = { ...before, meta: { ...before.meta, generation }, spec }
   draft.put('dataBackupTarget', name, target)
-  const needsCheck = before.status.phase !== 'Ready' || spec.region !== before.spec.region
-  if (needsCheck && state.table('dataBackupSecret').has(name)) beginScan(draft, target)
+  const needsCheck =
+    before.status.phase !== 'Ready' ||
+    spec.region !== before.spec.region ||
+    spec.readOnly !== before.spec.readOnly
+  const takeOver = before.spec.readOnly && !spec.readOnly
+  if (needsCheck && state.table('dataBackupSecret').has(name))
+    beginScan(draft, target, { takeOver })
   draft.event('Normal', 'BackupTargetUpdated', `backup-target/${name}`, `generation ${generation}`)
   return draft.decision({ name })
 }
 
-/** Starts a scan, unless one is running. */
+/** Starts a scan. A running one starts over, because the target may have changed behind it. */
 export function decideScanTarget(
   state: StateView,
-  { name, stamp }: CommandOf<'ScanBackupTarget'>,
+  { name, readData, stamp, takeOver }: CommandOf<'ScanBackupTarget'>,
 ): Decision {
   const target = findTarget(state, name)
   if (!state.table('dataBackupSecret').has(name))
     refusePrecondition(`cannot scan backup target "${name}": ${target.status.message}`)
   const draft = createDraft(state, stamp)
-  if (!target.status.scanning) beginScan(draft, target)
+  if (takeOver) {
+    refuseReadOnly(target)
+    draft.event('Normal', 'BackupTargetUpdated', `backup-target/${name}`, 'takeover requested')
+  }
+  beginScan(draft, target, { readData, takeOver })
   return draft.decision({ name })
 }
 
@@ -117,6 +128,6 @@ export function decideAdvanceTarget(
   const target = state.table('dataBackupTarget').get(name)
   const draft = createDraft(state, stamp)
   if (target?.meta.deletionRequestedAt !== undefined) forgetBackups(draft, target)
-  else if (target?.status.scanning) advanceScan(draft, target)
+  else if (target && !markDeletedSources(draft, name)) advanceScan(draft, target)
   return draft.decision({ name })
 }

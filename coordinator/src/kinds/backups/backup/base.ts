@@ -4,6 +4,8 @@
  * only makes the next backup a full one.
  */
 import {
+  BASE_LABEL,
+  backupOrder,
   contentUidOf,
   EXPENDABLE_LABEL,
   flatName,
@@ -48,6 +50,14 @@ export function snapshotLabels({ meta }: BackupRecord): Labels {
   return { [EXPENDABLE_LABEL]: 'true', [BACKUP_LABEL]: flatName(meta.name) }
 }
 
+/** Releases the capacity that an uploaded snapshot has reserved in its pool. */
+export function markAsBase(draft: Draft, name: string): void {
+  const snapshot = draft.get('snapshot', name)
+  if (!snapshot) return
+  const labels = { ...snapshot.meta.labels, [BASE_LABEL]: 'true' }
+  draft.put('snapshot', name, { ...snapshot, meta: { ...snapshot.meta, labels } })
+}
+
 /** Whether a backup took the snapshot. */
 export function isBackupSnapshot({ meta }: Snapshot): boolean {
   return isHidden(meta.name) && BACKUP_LABEL in meta.labels
@@ -73,7 +83,7 @@ export function baseOf(
   return [...state.nodeIndex.snapshotsOf(volume.meta.name)]
     .flatMap((name) => withBackup(state, state.snapshots.get(name)!) ?? [])
     .filter((one) => isSameRepository(one.backup, backup) && isUsable(one, volume))
-    .sort((a, b) => b.backup.meta.createdAt - a.backup.meta.createdAt)[0]
+    .sort((a, b) => backupOrder(b.backup) - backupOrder(a.backup))[0]
 }
 
 function isUsable({ backup, layers, node, snapshot }: BackupSnapshot, volume: Volume): boolean {

@@ -1,6 +1,8 @@
 /** Starts a backup: records the source and takes its snapshots. `upload.ts` continues. */
+
 import { repositoryName } from '@keelson/shared/backup-format'
 import {
+  backupOrder,
   backupSnapshotName,
   checkLabels,
   checkScopedName,
@@ -40,6 +42,7 @@ import {
   requireWritable,
   subjectOf,
 } from './lookup.ts'
+import { requireBackupQuota } from './quota.ts'
 import { describeSource } from './source.ts'
 
 /** A restore creates the VM, its volumes and its networks in one transaction. */
@@ -75,11 +78,19 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
   const backup: BackupRecord = {
     meta: newMeta(name, checkLabels(command.labels), stamp, source),
     spec,
-    status: { phase: 'Pending', message, sourceUid: source.uid, disks: [], damaged: false },
+    status: {
+      phase: 'Pending',
+      message,
+      sourceUid: source.uid,
+      disks: [],
+      damaged: false,
+      ...orderAfterOthers(draft, source.tenant),
+    },
     repository: repositoryName(vm ? 'vm' : 'volume', source.uid),
     source,
     uploads: [],
     hasData: false,
+    ...(command.ignoresQuota && { ignoresQuota: true }),
   }
   checkBackup(state, backup, volumes.length)
   const taken = vm ? snapshotVm(draft, backup, vm) : [snapshotVolume(draft, backup, volumes[0]!)]
@@ -95,6 +106,14 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
   const operation = startOperation(draft, 'BackupCreate', subjectOf(backup), message)
   draft.event('Normal', 'BackupStarted', subjectOf(backup), `${nameSource(backup)} to ${target}`)
   return draft.decision({ name, operation })
+}
+
+/** After the clock was set back, the date of a new backup does not show that it is the newest. */
+function orderAfterOthers({ stamp, state }: Draft, tenant: string): { orderedAt?: number } {
+  let last = 0
+  for (const other of state.table('dataBackup').values())
+    if ((other.meta.tenant ?? '') === tenant) last = Math.max(last, backupOrder(other))
+  return last > stamp.now ? { orderedAt: last + 1 } : {}
 }
 
 /** Success would tell the user that a new volume or VM has a backup. */
@@ -136,6 +155,7 @@ function checkBackup(state: StateView, backup: BackupRecord, diskCount: number):
   const target = findTarget(state, backup.spec.target)
   const { name } = target.meta
   requireWritable(target)
+  requireBackupQuota(state, backup)
   // The first scan proves the key. A later one that failed must not stop all backups.
   if (target.status.scannedAt === undefined)
     refusePrecondition(

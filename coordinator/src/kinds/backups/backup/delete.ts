@@ -15,7 +15,14 @@ export function decideDeleteBackup(
   const backup = requireFound(state.table('dataBackup').get(name), 'backup', name)
   const draft = createDraft(state, stamp)
   if (backup.status.phase === 'Deleting') return draft.decision({ name })
-  if (backup.hasData) requireWritable(findTarget(state, backup.spec.target))
+  const target = state.table('dataBackupTarget').get(backup.spec.target)
+  // The cluster that writes to the target may have deleted it, which leaves only the record here.
+  const isGone =
+    backup.status.damaged &&
+    backup.defect === 'Missing' &&
+    (target?.spec.readOnly || target?.status.otherWriter)
+  const hasData = backup.hasData && !isGone
+  if (hasData) requireWritable(findTarget(state, backup.spec.target))
   requireNoConflict(state, subjectOf(backup), 'delete', 'cannot be deleted')
   for (const kind of ['BackupCreate', 'BackupVerify'] as const) {
     const operation = runningOperation(draft, kind, subjectOf(backup))
@@ -25,6 +32,6 @@ export function decideDeleteBackup(
   const meta = { ...backup.meta, deletionRequestedAt: stamp.now }
   putBackup(draft, { ...backup, meta }, { phase: 'Deleting', message: '' })
   draft.event('Normal', 'BackupDeleting', subjectOf(backup), 'deletion requested')
-  if (!backup.hasData) removeBackup(draft, backup)
+  if (!hasData) removeBackup(draft, backup)
   return draft.decision({ name })
 }

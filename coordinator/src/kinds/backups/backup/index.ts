@@ -17,7 +17,12 @@ export { backups }
 
 declare module '../../common/command.ts' {
   interface Commands {
-    readonly CreateBackup: BackupSpec & { readonly name: string; readonly labels: Labels }
+    readonly CreateBackup: BackupSpec & {
+      readonly name: string
+      readonly labels: Labels
+      /** Set by an administrator's schedule. */
+      readonly ignoresQuota?: boolean
+    }
     readonly RestoreBackup: {
       readonly backup: string
       /** In the backup's tenant; empty for the name of the source. */

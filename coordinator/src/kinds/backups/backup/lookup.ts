@@ -1,7 +1,7 @@
 /** Reads and updates the records of backups and targets. */
 import { type BackupStatus, type BackupTarget, sameData } from '@keelson/shared/model'
 import type { Claim } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { createGrouping, type Draft, type StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
@@ -13,8 +13,19 @@ export function findTarget(state: StateView, name: string): BackupTarget {
   return target
 }
 
+/** FAILED_PRECONDITION unless this cluster may write to the target. */
+export function requireWritable(target: BackupTarget): void {
+  const { name } = target.meta
+  refuseReadOnly(target)
+  if (target.status.otherWriter)
+    refusePrecondition(
+      `another cluster writes to backup target "${name}"`,
+      `if that cluster is gone: keelson backup-target take-over ${name}`,
+    )
+}
+
 /** FAILED_PRECONDITION for a read-only target. */
-export function requireWritable({ meta, spec }: BackupTarget): void {
+export function refuseReadOnly({ meta, spec }: BackupTarget): void {
   if (spec.readOnly)
     refusePrecondition(
       `backup target "${meta.name}" is read-only`,
@@ -37,6 +48,18 @@ export function findReadyBackup(state: StateView, name: string): BackupRecord {
 /** The backups in a target. Scans all backups. */
 export function backupsIn(state: StateView, target: string): readonly BackupRecord[] {
   return [...state.table('dataBackup').values()].filter(({ spec }) => spec.target === target)
+}
+
+const byRepository = createGrouping<BackupRecord>(({ repository }) => repository)
+
+/** The backups of the same source in the same target. */
+export function backupsInRepository(
+  state: StateView,
+  backup: BackupRecord,
+): readonly BackupRecord[] {
+  return byRepository(state.table('dataBackup'), backup.repository).filter((one) =>
+    isSameRepository(one, backup),
+  )
 }
 
 /** Whether both are backups of the same source in the same target. */

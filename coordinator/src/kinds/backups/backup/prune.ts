@@ -2,6 +2,7 @@
  * Removes the data of deleted and failed backups. One job does that for a whole repository, and
  * never overlaps with another job on it: an upload may build on layers of a deleted backup.
  */
+
 import { createSelection, type Draft, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import {
@@ -15,10 +16,11 @@ import {
 } from '../backup-job/jobs.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
 import { isSameRepository, putBackup, subjectOf } from './lookup.ts'
+import { rechargeLayers } from './quota.ts'
 
 const RETRY_MS = 60_000
-/** Backups in one job. Each writes its record and an event at the end. */
-const BATCH = 40
+/** Backups in one job. At the end, each writes its record, an event and its successor. */
+const BATCH = 25
 
 /** Whether a backup waits for the removal of its data. */
 export function needsPrune({ hasData, status }: BackupRecord): boolean {
@@ -51,7 +53,7 @@ export function advancePrune(draft: Draft, backup: BackupRecord): void {
   const failure = failureOf(draft, [job])
   if (!failure) return
   explain(draft, backup, `the deletion failed and is retried: ${failure}`)
-  if (draft.stamp.now - job.updatedAt >= RETRY_MS) endJobs(draft, pruneOwner(backup))
+  if (Math.abs(draft.stamp.now - job.updatedAt) >= RETRY_MS) endJobs(draft, pruneOwner(backup))
 }
 
 /** A failed backup keeps the message that says why it failed. */
@@ -86,11 +88,12 @@ function startPrune(draft: Draft, backup: BackupRecord): void {
 }
 
 function obstacleOf(state: StateView, backup: BackupRecord): string | undefined {
-  const { meta, spec } = state.table('dataBackupTarget').get(backup.spec.target)!
+  const { meta, spec, status } = state.table('dataBackupTarget').get(backup.spec.target)!
   if (spec.readOnly || meta.deletionRequestedAt !== undefined) return 'the target is not writable'
+  if (status.otherWriter) return 'another cluster writes to the target'
   const isInTheWay = ({ node, phase, spec: { task }, target }: BackupJob): boolean =>
     target === meta.name &&
-    (task.type === 'Scan' || task.repository.name === backup.repository) &&
+    (task.type === 'Check' || task.type === 'Scan' || task.repository.name === backup.repository) &&
     (phase !== 'Cancelled' || isOnline(state, node))
   const isBusy = [...state.table('dataBackupJob').values()].some(isInTheWay)
   return isBusy ? 'waiting for other jobs on the backups of this source' : undefined
@@ -103,4 +106,5 @@ function finishPrune(draft: Draft, backup: BackupRecord, { spec: { task } }: Bac
     if (one.status.phase === 'Deleting') removeBackup(draft, one)
     else putBackup(draft, { ...one, hasData: false })
   }
+  rechargeLayers(draft, backup)
 }

@@ -2,6 +2,7 @@
  * The steps of a restore: attach each new volume, write it, detach it, and release all together.
  * If the operation ends in any other way, the new objects are deleted: they hold partial data.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { isRestoring, RESTORING, type Volume } from '@keelson/shared/model'
 import {
@@ -16,6 +17,7 @@ import { enforceQuotas } from '../../cluster/tenant/quota.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { readsAsZeros } from '../../storage/pool/zeroing.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { putVolume, volumeClaim, withStatus } from '../../storage/replica/volume-record.ts'
 import { replicaWaits } from '../../storage/replica/waits.ts'
@@ -36,9 +38,9 @@ import {
   startJob,
 } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume, RestoreRecord } from '../backup-job/records.ts'
+import { recordDamage } from './damage.ts'
 import { putBackup, targetClaim } from './lookup.ts'
 import { isPruning } from './prune.ts'
-import { recordDamage } from './verify.ts'
 
 /** The state machine of a restore. `decideCleanUpRestore` undoes one that did not succeed. */
 export const backupRestore: OperationType<RestoreRecord, 'Running'> = {
@@ -185,6 +187,7 @@ function startWrite(
     backup: backup.meta.uid,
     disk,
     volumeUid: uid,
+    isZeroed: readsAsZeros(state, state.volumes.get(name)!),
   })
   return undefined
 }

@@ -3,6 +3,7 @@
  * Moves and deletions ignore them, so this is what removes their copies afterwards.
  */
 import {
+  isBackupBase,
   isConsistencyGroupOpen,
   isExpendable,
   type Snapshot,
@@ -20,11 +21,11 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
+import { copyOn, restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
 import { abortSnapshot } from '../../storage/snapshot/consistency-group.ts'
 import { putSnapshot } from '../../storage/snapshot/records.ts'
 import { removeVolume } from '../../storage/volume/report.ts'
-import { baseOf, hasReplicaAt, isBackupSnapshot, withBackup } from './base.ts'
+import { baseOf, hasReplicaAt, isBackupSnapshot, markAsBase, withBackup } from './base.ts'
 import { isInProgress } from './lookup.ts'
 
 /** Snapshots that one transaction changes. */
@@ -45,7 +46,7 @@ interface Trimmed {
 export function volumesToSweep(state: StateView): readonly string[] {
   const holders = [...expendableByVolume(state.snapshots).keys()]
     .flatMap((name) => state.volumes.get(name) ?? [])
-    .filter((volume) => planSweep(state, volume).length > 0)
+    .filter((volume) => planSweep(state, volume).length > 0 || unmarkedBase(state, volume))
   const deleted = withoutReplicas(state.volumes).filter((volume) => isGone(state, volume))
   return [...holders, ...deleted].map(({ meta }) => meta.name)
 }
@@ -57,9 +58,19 @@ export function decideSweepSnapshots(
 ): Decision {
   const draft = createDraft(state, stamp)
   const volume = state.volumes.get(name)
+  const base = volume && unmarkedBase(state, volume)
   if (volume && isGone(state, volume)) removeVolume(draft, name)
+  else if (base) markAsBase(draft, base)
   else if (volume) for (const one of planSweep(state, volume).slice(0, BATCH)) trim(draft, one)
   return draft.decision({ name })
+}
+
+/** A base that an earlier release has left, and that still reserves capacity. */
+function unmarkedBase(state: StateView, { meta }: Volume): string | undefined {
+  return [...state.nodeIndex.snapshotsOf(meta.name)].find((id) => {
+    const snapshot = state.snapshots.get(id)!
+    return !isBackupBase(snapshot) && withBackup(state, snapshot)?.layers
+  })
 }
 
 function isGone(state: StateView, { meta, status }: Volume): boolean {
@@ -102,13 +113,21 @@ function isNeededByBackup(
   const backups = others.flatMap((one) => withBackup(state, one)?.backup ?? [])
   if (own.layers && backups.some(isInProgress)) return true
   if (isDeleted || baseOf(state, volume, own.backup)?.snapshot !== snapshot) return false
-  // A base must not take the space that the next backup needs for its own snapshot.
+  // Placement ignores bases, so one stays only while it fits beside the next backup's snapshot.
   const pool = state.nodeIndex.candidate(poolId(copy.node, copy.pool))
   const isSpaceComing = others.some((one) => {
     const backup = withBackup(state, one)?.backup
     return !backup || baseOf(state, volume, backup)?.snapshot !== one
   })
-  return !pool || isSpaceComing || provisionableBytes(pool) >= volume.spec.sizeBytes
+  if (!pool || isSpaceComing) return true
+  return provisionableBytes(pool) - baseBytesIn(state, copy) >= volume.spec.sizeBytes
+}
+
+function baseBytesIn(state: StateView, { node, pool }: SnapshotReplica): number {
+  return [...state.nodeIndex.snapshotsOn(node)]
+    .map((id) => state.snapshots.get(id)!)
+    .filter((one) => isBackupBase(one) && copyOn(one, node)?.pool === pool)
+    .reduce((sum, { status }) => sum + status.sizeBytes, 0)
 }
 
 function trim(draft: Draft, { kept, snapshot }: Trimmed): void {

@@ -2,6 +2,7 @@
  * The steps of a backup: wait for the snapshots, upload a layer of each disk, commit the manifest.
  * Each step follows from stored records, so a new leader continues where the last one stopped.
  */
+
 import { formatSize, type Operation, subjectName } from '@keelson/shared/model'
 import type { BackupTask } from '@keelson/shared/node-items'
 import {
@@ -30,11 +31,13 @@ import {
   startJob,
 } from '../backup-job/jobs.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
-import { baseOf, endChain } from './base.ts'
+import { baseOf, endChain, markAsBase } from './base.ts'
+import { hasCorruption, recordUploadChecks } from './damage.ts'
 import { putBackup, targetClaim } from './lookup.ts'
 import { manifestOf, summarize } from './manifest.ts'
 import { preemptionReason } from './preemption.ts'
 import { isPruning } from './prune.ts'
+import { quotaFailure, uploadBytes } from './quota.ts'
 
 /** A pending snapshot blocks moves and later backups, but a full copy can take hours. */
 const SNAPSHOT_TIMEOUT_HOURS = 6
@@ -84,9 +87,10 @@ function waitingFor(state: StateView, backup: BackupRecord): readonly Wait[] {
 function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
   // The deletion of the source also fails the snapshot, but counts as a cancellation.
   if (!backup.isInterrupted && preemptionReason(draft, backup)) return undefined
+  const jobs = jobsOf(draft.state, backup.meta.uid)
   const failure = backup.isInterrupted
     ? INTERRUPTED
-    : (jobError(jobsOf(draft.state, backup.meta.uid)) ?? snapshotFailure(draft, backup))
+    : (jobError(jobs) ?? snapshotFailure(draft, backup) ?? quotaFailure(draft.state, backup, jobs))
   return failure ? abandon(draft, backup, failure) : undefined
 }
 
@@ -122,7 +126,8 @@ function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation)
   else if (!commit) startCommit(draft, backup, uploaded)
   const progress = progressOf(state, 'uploading', jobs)
   recordProgress(draft, operation.meta.name, progress)
-  putBackup(draft, { ...backup, hasData: true }, { phase: 'Running', message: progress.message })
+  const charged = { ...backup, hasData: true, chargedBytes: uploadBytes(jobs) }
+  putBackup(draft, charged, { phase: 'Running', message: progress.message })
 }
 
 function jobId({ meta }: BackupRecord, step: number | 'commit'): string {
@@ -173,6 +178,7 @@ function startUploads(draft: Draft, backup: BackupRecord, hasUploaded: boolean):
       snapshotUid: draft.get('snapshot', backup.uploads[index]!.snapshot)!.meta.uid,
       sizeBytes,
       base,
+      readData: backup.spec.full || hasCorruption(draft.state, backup),
     }
     startJob(draft, { id, node, target: backup.spec.target }, task)
   }
@@ -210,6 +216,8 @@ function finishWhenCommitted(draft: Draft, backup: BackupRecord): StepResult<Bac
     ...(status.canBeBase && { layers: status.layers }),
   }))
   endJobs(draft, backup.meta.uid)
+  recordUploadChecks(draft, backup, uploaded)
+  for (const { layers, snapshot } of uploads) if (layers) markAsBase(draft, snapshot)
   const completedAt = draft.stamp.now
   putBackup(draft, { ...backup, uploads }, { phase: 'Ready', message: '', disks, completedAt })
   const bytes = disks.reduce((sum, { layerBytes }) => sum + layerBytes, 0)

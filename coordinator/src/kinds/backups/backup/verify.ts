@@ -21,8 +21,8 @@ import {
   repositoryOf,
   startJob,
 } from '../backup-job/jobs.ts'
-import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
-import { endChain } from './base.ts'
+import type { BackupRecord } from '../backup-job/records.ts'
+import { recordDamage } from './damage.ts'
 import { findReadyBackup, putBackup, subjectOf } from './lookup.ts'
 import { isPruning } from './prune.ts'
 import { backupCreate } from './upload.ts'
@@ -95,14 +95,4 @@ function startVerify(draft: Draft, backup: BackupRecord, operation: Operation): 
     repository: repositoryOf(state, backup),
     backup: meta.uid,
   })
-}
-
-/** Marks the backup if a job found it damaged. An unreachable target says nothing about it. */
-export function recordDamage(draft: Draft, backup: BackupRecord, jobs: readonly BackupJob[]): void {
-  const job = jobs.find(({ status }) => status.failure === 'Damaged')
-  if (!job) return
-  const message = `${job.message}; repair repository ${backup.repository}, or new backups may reuse its damaged data`
-  putBackup(draft, backup, { damaged: true, message })
-  endChain(draft, backup)
-  draft.event('Warning', 'BackupDamaged', subjectOf(backup), message)
 }

@@ -5,6 +5,7 @@ import { dueAfter } from './cron.ts'
 import { KEEP_RULES } from './retention.ts'
 
 const MAX_KEPT = 1_000
+const MAX_DELETED_DAYS = 3_650
 const MAX_TENANTS = 64
 const MAX_CRON_LENGTH = 256
 /** Croner also accepts dates and further fields. */
@@ -17,7 +18,8 @@ export function admitScheduleSpec(spec: ScheduleSpec): ScheduleSpec {
   checkSources(spec)
   checkTarget(spec)
   checkRetention(spec)
-  return { ...spec, cron, timeZone }
+  const { keepDeletedDays, ...rest } = spec
+  return { ...rest, cron, timeZone, ...(keepDeletedDays && { keepDeletedDays }) }
 }
 
 function admitCron(text: string): string {
@@ -69,6 +71,11 @@ function checkTarget({ action, target }: ScheduleSpec): void {
 }
 
 function checkRetention(spec: ScheduleSpec): void {
+  const { keepDeletedDays: days = 0 } = spec
+  if (days > MAX_DELETED_DAYS)
+    refuseField('spec.keep_deleted_days', `${days} exceeds the limit of ${MAX_DELETED_DAYS}`)
+  if (days > 0 && spec.action !== 'Backup')
+    refuseField('spec.keep_deleted_days', 'only backups of VMs and volumes outlive their source')
   for (const rule of KEEP_RULES) {
     const path = `spec.${rule.replace('keep', 'keep_').toLowerCase()}`
     if (spec[rule] > MAX_KEPT) refuseField(path, `${spec[rule]} exceeds the limit of ${MAX_KEPT}`)

@@ -1,6 +1,14 @@
 /** Computes which VMs and volumes have a backup, how old it is, and when one was last restored. */
-import type { BackupCoverage, BackupSummary, ObjectMeta, Schedule } from '@keelson/shared/model'
+
+import type {
+  Backup,
+  BackupCoverage,
+  BackupSummary,
+  ObjectMeta,
+  Schedule,
+} from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { isMisdated } from './clock.ts'
 import { dueBefore } from './cron.ts'
 import { goodBackups } from './recovery-points.ts'
 import { allSources, isExcluded, type Source, selectorOf, vmsWithDisk } from './sources.ts'
@@ -13,16 +21,26 @@ interface Expectation {
   isOverdue(source: Source): boolean
 }
 
+/** The age of a backup that is dated in the future is unknown. */
+function newestOf(newestFirst: readonly Backup[], now: number): Backup | undefined {
+  return newestFirst.find(({ meta }) => !isMisdated(meta.createdAt, now))
+}
+
+function isAvailable(state: StateView, { spec }: Backup): boolean {
+  return state.table('dataBackupTarget').get(spec.target)?.status.phase === 'Ready'
+}
+
 /** A suspended schedule counts too, so that a forgotten suspension is noticed. */
 function expectationOf(state: StateView, schedule: Schedule, now: number): Expectation {
   // The run of the latest due time may still be in progress.
   const [, deadline = 0] = dueBefore(schedule.spec, now, 2)
-  const isOlder = ({ createdAt }: ObjectMeta): boolean => createdAt < deadline
+  const isOlder = ({ createdAt }: ObjectMeta): boolean =>
+    createdAt < deadline || isMisdated(createdAt, now)
   return {
     selects: selectorOf(state, schedule),
     isOverdue: (source) =>
       isOlder(schedule.meta) &&
-      isOlder((goodBackups(state, source, schedule.spec.target)[0] ?? source).meta),
+      isOlder((newestOf(goodBackups(state, source, schedule.spec.target), now) ?? source).meta),
   }
 }
 
@@ -37,17 +55,19 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
   const rows: Coverage[] = []
   for (const source of allSources(visible)) {
     if (isExcluded(source.meta)) continue
-    const backups = goodBackups(state, source)
+    const good = goodBackups(state, source)
+    const backups = good.filter((backup) => isAvailable(state, backup))
     const expected = expectations.filter(({ selects }) => selects(source))
-    if (backups.length + expected.length === 0 && vmsWithDisk(state, source).length > 0) continue
+    if (good.length + expected.length === 0 && vmsWithDisk(state, source).length > 0) continue
     rows.push({
       kind: source.kind,
       subject: source.subject,
       meta: source.meta,
       tenant: source.meta.tenant ?? '',
       backupCount: backups.length,
+      ...(good.length > backups.length && { unavailableCount: good.length - backups.length }),
       ...knownTimes(
-        backups[0]?.meta.createdAt,
+        newestOf(backups, now)?.meta.createdAt,
         latest(backups.map(({ status }) => status.restoredAt)),
       ),
       scheduled: expected.length > 0,

@@ -8,8 +8,10 @@ import { schedules } from './resource.ts'
 import { decideRunSchedule } from './run.ts'
 import { decideCreateSchedule, decideDeleteSchedule, decideUpdateSchedule } from './schedule.ts'
 
+export { isMisdated } from './clock.ts'
 export { awaitsClusterBackup } from './cluster-task.ts'
 export { backupCoverage, type Coverage, summarizeCoverage } from './coverage.ts'
+export { countExpired } from './recovery-points.ts'
 export { expiredPoints, type Retention } from './retention.ts'
 export { decideAdvanceSchedule, isScheduleActive } from './run.ts'
 export { unusedScratchVolumes } from './scratch.ts'
@@ -20,7 +22,7 @@ declare module '../../common/command.ts' {
     readonly CreateSchedule: OwnedCreateFields<ScheduleSpec>
     readonly UpdateSchedule: ReplaceSpecFields<ScheduleSpec>
     readonly DeleteSchedule: { readonly name: string }
-    readonly RunSchedule: { readonly name: string }
+    readonly RunSchedule: { readonly name: string; readonly releaseHeld?: boolean | undefined }
     readonly AdvanceSchedule: { readonly name: string }
     readonly ReportClusterBackup: {
       readonly name: string

@@ -37,6 +37,13 @@ export interface ScheduleRecord extends Schedule {
   readonly progress?: RunProgress | undefined
   /** The store's revision just before the spec was last written. */
   readonly specRevision: number
+  /** When `status.nextRunAt` or the time of a task was last computed. */
+  readonly plannedAt?: number
+  /**
+   * Retention spares what was created before this time, because a restore of the cluster state may
+   * have undone pins. It is "NextRun" until the first run after the restore.
+   */
+  readonly heldBefore?: number | 'NextRun'
 }
 
 declare module '../../../state/records.ts' {

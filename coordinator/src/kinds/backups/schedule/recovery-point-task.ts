@@ -5,7 +5,12 @@ import { idFor } from '../../common/ids.ts'
 import type { NamedKind } from '../../common/tenancy.ts'
 import { SCHEDULE_LABEL } from '../backup-job/records.ts'
 import type { ScheduleTask } from './records.ts'
-import { expiredPointsOf, recoveryPointsOf, type SourceRecoveryPoint } from './recovery-points.ts'
+import {
+  expiredPointsOf,
+  isHeld,
+  recoveryPointsOf,
+  type SourceRecoveryPoint,
+} from './recovery-points.ts'
 import type { Source } from './sources.ts'
 import { type Attempt, finish, postpone, retry, type Step, type TaskContext } from './task.ts'
 
@@ -49,6 +54,7 @@ function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: 
       volume: kind === 'volume' ? meta.name : '',
       virtualMachine: kind === 'vm' ? meta.name : '',
       full: false,
+      ignoresQuota: schedule.meta.tenant === undefined,
     })
   const labels = { ...owned, [EXPENDABLE_LABEL]: 'true' }
   return kind === 'vm'
@@ -85,8 +91,10 @@ function awaitBackup(
 
 /** A point that is in use, as by a restore, is left for the next run. */
 function deleteOneExpired(context: TaskContext, source: Source): boolean {
-  const expired = expiredPointsOf(context.draft.state, context.schedule, source)
-  return expired.some((point) => deletePoint(context, source, point))
+  const { draft, schedule } = context
+  return expiredPointsOf(draft.state, schedule, source, draft.stamp.now).some(
+    (point) => !isHeld(schedule, point) && deletePoint(context, source, point),
+  )
 }
 
 /** Returns whether the deletion was accepted. */

@@ -2,9 +2,12 @@
  * Lists the snapshots and backups of a VM or volume in one form, and finds those past a schedule's
  * retention.
  */
+
 import {
   type Backup,
+  backupOrder,
   flatName,
+  isWithin,
   type ObjectMeta,
   type Schedule,
   type Snapshot,
@@ -12,8 +15,9 @@ import {
 } from '@keelson/shared/model'
 import { createGrouping, type StateView } from '../../../state/index.ts'
 import { SCHEDULE_LABEL } from '../backup-job/records.ts'
+import type { ScheduleRecord } from './records.ts'
 import { expiredPoints, type RecoveryPoint } from './retention.ts'
-import { type Source, selectorOf } from './sources.ts'
+import { allSources, type Source, selectorOf } from './sources.ts'
 
 /** A snapshot, VM snapshot or backup. */
 export interface SourceRecoveryPoint extends RecoveryPoint {
@@ -22,15 +26,17 @@ export interface SourceRecoveryPoint extends RecoveryPoint {
   readonly message: string
 }
 
+const DAY_MS = 86_400_000
+
 const backupsBySource = createGrouping<Backup>(({ status }) => status.sourceUid)
 const snapshotsByVm = createGrouping<VmSnapshot>(({ status }) => status.vmUid)
 const snapshotsByVolume = createGrouping<Snapshot>(({ spec }) => spec.volume)
 
-/** The restorable backups of a source, newest first. An empty target means any. */
+/** The complete, undamaged backups of a source, newest first. An empty target means any. */
 export function goodBackups(state: StateView, { meta }: Source, target = ''): Backup[] {
   return backupsBySource(state.table('dataBackup'), meta.uid)
     .filter((backup) => healthOf(backup) === 'Good' && (!target || backup.spec.target === target))
-    .sort((a, b) => b.meta.createdAt - a.meta.createdAt)
+    .sort((a, b) => backupOrder(b) - backupOrder(a))
 }
 
 type Stored = Backup | Snapshot | VmSnapshot
@@ -66,6 +72,7 @@ export function recoveryPointsOf(
     .map((record) => ({
       meta: record.meta,
       createdAt: record.meta.createdAt,
+      orderedAt: 'orderedAt' in record.status ? record.status.orderedAt : undefined,
       health: healthOf(record),
       message: messageOf(record),
     }))
@@ -76,18 +83,67 @@ export function expiredPointsOf(
   state: StateView,
   schedule: Schedule,
   source: Source,
+  now: number,
 ): SourceRecoveryPoint[] {
   const label = flatName(schedule.meta.name)
   const all = recoveryPointsOf(state, schedule, source)
   const own = all.filter(({ meta }) => meta.labels[SCHEDULE_LABEL] === label)
   const damaged = all.filter(({ health }) => health === 'Damaged')
-  // Later backups, even full ones, may reuse damaged data, so they cannot replace earlier ones.
+  // A target that has lost data may have more damage, so older backups stay as a fallback.
   const precedesDamage = ({ createdAt, health }: SourceRecoveryPoint): boolean =>
     health === 'Good' && damaged.some((one) => createdAt < one.createdAt)
-  const expired = expiredPoints(own, schedule.spec).filter((point) => !precedesDamage(point))
+  // While the target cannot be checked, the backups that the rules keep may be gone.
+  const isUnchecked =
+    state.table('dataBackupTarget').get(schedule.spec.target)?.status.phase === 'Failed'
+  const expired = expiredPoints(own, schedule.spec, now).filter(
+    (point) => !precedesDamage(point) && !(isUnchecked && point.health === 'Good'),
+  )
   if (expired.length === 0) return []
   const tested = lastTested(state, source, schedule.spec.target)
   return expired.filter(({ meta }) => meta.uid !== tested?.meta.uid)
+}
+
+/** The schedule's backups whose volume or VM was deleted more than `keepDeletedDays` ago. */
+export function expiredOfDeletedSources(
+  state: StateView,
+  schedule: Schedule,
+  now: number,
+): Backup[] {
+  const { keepDeletedDays, target } = schedule.spec
+  if (!keepDeletedDays) return []
+  const { name, tenant } = schedule.meta
+  return [...state.table('dataBackup').values()].filter(
+    ({ meta, spec, status }) =>
+      meta.labels[SCHEDULE_LABEL] === flatName(name) &&
+      (tenant === undefined || (!!meta.tenant && isWithin(meta.tenant, tenant))) &&
+      spec.target === target &&
+      status.phase !== 'Deleting' &&
+      now >= (status.sourceDeletedAt ?? Infinity) + keepDeletedDays * DAY_MS,
+  )
+}
+
+/** Whether a snapshot or backup may have been pinned after the restored cluster state was saved. */
+export function isHeld(
+  { heldBefore = 0 }: ScheduleRecord,
+  { meta }: { readonly meta: ObjectMeta },
+): boolean {
+  return heldBefore === 'NextRun' || meta.createdAt < heldBefore
+}
+
+/** How many expired snapshots or backups the next run deletes, and how many it spares. */
+export function countExpired(
+  state: StateView,
+  schedule: ScheduleRecord,
+): { readonly expiredCount: number; readonly heldCount: number } {
+  const { meta, plannedAt, status } = schedule
+  const runAt = (status.currentRun ? undefined : status.nextRunAt) ?? plannedAt ?? meta.createdAt
+  const sources = [...allSources(state)].filter(selectorOf(state, schedule))
+  const expired = [
+    ...sources.flatMap((source) => expiredPointsOf(state, schedule, source, runAt)),
+    ...expiredOfDeletedSources(state, schedule, runAt),
+  ]
+  const heldCount = expired.filter((point) => isHeld(schedule, point)).length
+  return { expiredCount: expired.length - heldCount, heldCount }
 }
 
 /** The newest backup that is known to restore, as long as a later test will replace it. */

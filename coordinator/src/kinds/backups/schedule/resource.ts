@@ -5,7 +5,7 @@ import type { StateView } from '../../../state/index.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { admitScheduleSpec } from './admit.ts'
 import type { ScheduleRecord } from './records.ts'
-import { expiredPointsOf } from './recovery-points.ts'
+import { countExpired } from './recovery-points.ts'
 import { MAX_LISTED_FAILURES } from './run.ts'
 import { allSources, selectorOf } from './sources.ts'
 
@@ -16,7 +16,12 @@ export const schedules = defineResource({
   noun: 'schedule',
   codec: scheduleCodec,
   selects: selectByTenant,
-  derived: ['status.sourceCount', 'status.expiredCount', 'status.currentRun.failures'],
+  derived: [
+    'status.sourceCount',
+    'status.expiredCount',
+    'status.heldCount',
+    'status.currentRun.failures',
+  ],
   present: (schedule, { state }) => ({ ...schedule, status: statusOf(state, schedule) }),
   written: {
     codec: scheduleSpecCodec,
@@ -30,11 +35,13 @@ export const schedules = defineResource({
 function statusOf(state: StateView, schedule: ScheduleRecord): ScheduleStatus {
   const { spec, status } = schedule
   const sources = [...allSources(state)].filter(selectorOf(state, schedule))
+  const { expiredCount, heldCount } = countExpired(state, schedule)
   return {
     ...status,
     ...(status.currentRun && { currentRun: withRetries(status.currentRun, schedule) }),
     sourceCount: spec.action === 'ClusterBackup' ? 1 : sources.length,
-    expiredCount: sources.flatMap((source) => expiredPointsOf(state, schedule, source)).length,
+    expiredCount,
+    ...(heldCount > 0 && { heldCount }),
   }
 }
 

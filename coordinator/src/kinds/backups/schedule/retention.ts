@@ -12,6 +12,8 @@ export type Retention = Pick<ScheduleSpec, KeepRule | 'timeZone'>
 /** A snapshot or backup. */
 export interface RecoveryPoint {
   readonly createdAt: number
+  /** Replaces `createdAt` for ordering, if an earlier point has a later date. */
+  readonly orderedAt?: number | undefined
   /** A Damaged point never expires: it keeps the alert firing until the damage is repaired. */
   readonly health: 'Pending' | 'Good' | 'Damaged' | 'Failed'
 }
@@ -52,12 +54,16 @@ function keptPoints<T extends RecoveryPoint>(newestFirst: readonly T[], rules: R
 /**
  * The points of one source that the rules do not keep, newest first. Only good points count toward
  * a rule, so failures never displace them, and the newest good point is always kept.
+ * A point that is dated after `now` neither counts nor expires: either clock may be the wrong one.
  */
 export function expiredPoints<T extends RecoveryPoint>(
   points: readonly T[],
   rules: Retention,
+  now: number = Infinity,
 ): T[] {
-  const sorted = points.toSorted((a, b) => b.createdAt - a.createdAt)
+  const sorted = points
+    .filter(({ createdAt }) => createdAt <= now)
+    .sort((a, b) => (b.orderedAt ?? b.createdAt) - (a.orderedAt ?? a.createdAt))
   const good = sorted.filter(({ health }) => health === 'Good')
   const kept = new Set(keptPoints(good, rules))
   // The newest point stays even if it failed, because it shows the cause.

@@ -1,4 +1,5 @@
 /** Starts, advances and finishes the runs of a schedule, one step per transaction. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ScheduleAction, ScheduleRun } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
@@ -6,9 +7,11 @@ import type { Command, CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { requireFound } from '../../common/lookup.ts'
 import { refuseOccupied } from '../../common/refuse.ts'
+import { needsReplanning, replan } from './clock.ts'
 import { CLUSTER_SUBJECT, stepClusterTask } from './cluster-task.ts'
 import type { RunProgress, ScheduleRecord, ScheduleTask } from './records.ts'
 import { stepRecoveryPointTask } from './recovery-point-task.ts'
+import { expiredOfDeletedSources, isHeld } from './recovery-points.ts'
 import { stepRestoreTask } from './restore-task.ts'
 import { withNextRun } from './schedule.ts'
 import { allSources, selectorOf, sourceOfTask } from './sources.ts'
@@ -28,21 +31,23 @@ const CONCURRENCY: Readonly<Record<ScheduleAction, number>> = {
   ClusterBackup: 1,
 }
 
-/** Whether a run is in progress or due. */
-export function isScheduleActive({ status }: ScheduleRecord, now: number): boolean {
-  return status.currentRun !== undefined || now >= (status.nextRunAt ?? Infinity)
+/** Whether a run is in progress or due, or has to be planned again. */
+export function isScheduleActive(schedule: ScheduleRecord, now: number): boolean {
+  const { currentRun, nextRunAt = Infinity } = schedule.status
+  return currentRun !== undefined || now >= nextRunAt || needsReplanning(schedule, now)
 }
 
 /** Starts a run on request. */
 export function decideRunSchedule(
   state: StateView,
-  { name, stamp }: CommandOf<'RunSchedule'>,
+  { name, releaseHeld, stamp }: CommandOf<'RunSchedule'>,
 ): Decision {
   const schedule = requireFound(state.table('schedule').get(name), 'schedule', name)
   if (schedule.status.currentRun)
     refuseOccupied(`schedule "${name}" is already running`, `keelson schedule show ${name}`)
   const draft = createDraft(state, stamp)
-  draft.put('schedule', name, startRun(schedule, stamp.now))
+  const { heldBefore: _, ...released } = schedule
+  draft.put('schedule', name, startRun(releaseHeld ? released : schedule, stamp.now))
   draft.event('Normal', 'ScheduleStarted', `schedule/${name}`, 'run requested')
   return draft.decision({ name })
 }
@@ -56,10 +61,15 @@ export function decideAdvanceSchedule(
   const draft = createDraft(state, stamp)
   const schedule = state.table('schedule').get(name)
   if (!schedule || !isScheduleActive(schedule, stamp.now)) return draft.decision({ name })
+  if (needsReplanning(schedule, stamp.now)) {
+    draft.put('schedule', name, replan(schedule, stamp.now))
+    draft.event('Warning', 'ScheduleReplanned', `schedule/${name}`, 'the clock was set back')
+    return draft.decision({ name })
+  }
   const next = schedule.progress
     ? advanceRun(contextOf(draft, schedule, decide), schedule.progress)
     : startRun(schedule, stamp.now)
-  if (next) draft.put('schedule', name, next)
+  if (next) draft.put('schedule', name, { ...next, plannedAt: stamp.now })
   return draft.decision({ name })
 }
 
@@ -74,7 +84,8 @@ function startRun(schedule: ScheduleRecord, now: number): ScheduleRecord {
     failures: [],
   }
   const status = { ...schedule.status, currentRun }
-  return withNextRun({ ...schedule, status, progress: { cursor: '', tasks: [] } }, now)
+  const hold = schedule.heldBefore === 'NextRun' && { heldBefore: now }
+  return withNextRun({ ...schedule, ...hold, status, progress: { cursor: '', tasks: [] } }, now)
 }
 
 function contextOf(draft: Draft, schedule: ScheduleRecord, decide: DecideChecked): TaskContext {
@@ -113,7 +124,15 @@ function advanceRun(context: TaskContext, progress: RunProgress): ScheduleRecord
   if (active.length >= limit || tasks.length >= MAX_TASKS) return undefined
   const added = nextTask(context, progress.cursor)
   if (added) return { ...schedule, progress: { cursor: added.subject, tasks: [...tasks, added] } }
-  return tasks.length === 0 ? finishRun(context) : undefined
+  if (tasks.length > 0) return undefined
+  return expireOneOfDeletedSources(context) ? schedule : finishRun(context)
+}
+
+/** A backup that is being restored is left for the next run. */
+function expireOneOfDeletedSources({ attempt, draft, schedule }: TaskContext): boolean {
+  return expiredOfDeletedSources(draft.state, schedule, draft.stamp.now)
+    .filter((backup) => !isHeld(schedule, backup))
+    .some(({ meta }) => !('refusal' in attempt('DeleteBackup', { name: meta.name })))
 }
 
 function stepTask(context: TaskContext, task: ScheduleTask): Step {
@@ -150,7 +169,8 @@ function countResult(
 }
 
 function finishRun({ draft, schedule }: TaskContext): ScheduleRecord {
-  const { meta, spec, specRevision, status } = schedule
+  const { progress: _, ...idle } = schedule
+  const { meta, status } = schedule
   const { now } = draft.stamp
   const { currentRun, ...rest } = status
   const lastRun: ScheduleRun = { ...currentRun!, finishedAt: now }
@@ -161,9 +181,7 @@ function finishRun({ draft, schedule }: TaskContext): ScheduleRecord {
   if (failed > 0) draft.event('Warning', 'ScheduleFailed', subject, message)
   if (isSuccess) draft.event('Normal', 'ScheduleSucceeded', subject, message)
   return {
-    meta,
-    spec,
-    specRevision,
+    ...idle,
     status: { ...rest, lastRun, ...(isSuccess && { lastSuccessAt: now }) },
   }
 }

@@ -13,7 +13,11 @@ import type { ScheduleRecord } from './records.ts'
 export function withNextRun(schedule: ScheduleRecord, now: number): ScheduleRecord {
   const { nextRunAt: _, ...status } = schedule.status
   const nextRunAt = schedule.spec.suspended ? undefined : dueAfter(schedule.spec, now)
-  return { ...schedule, status: nextRunAt === undefined ? status : { ...status, nextRunAt } }
+  return {
+    ...schedule,
+    plannedAt: now,
+    status: nextRunAt === undefined ? status : { ...status, nextRunAt },
+  }
 }
 
 /** Creates a schedule. */

@@ -17,7 +17,10 @@ export { withRecovery } from './on-nodes.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
-    readonly BeginRecovery: { readonly kind: 'node' | 'virtualMachine'; readonly name: string }
+    readonly BeginRecovery: {
+      readonly kind: 'node' | 'virtualMachine' | 'schedule'
+      readonly name: string
+    }
     readonly RecoverVm: { readonly node: string; readonly found: FoundVm }
     readonly MarkVmMissing: { readonly node: string; readonly name: string }
     readonly RecoverNetworkItem: AssignedResource & { readonly node: string; readonly uid: string }

@@ -15,7 +15,8 @@ import { findNode } from '../../common/lookup.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 
 /** A record as a restore leaves it; the same object if recovery does not concern it. */
-export function markRestored(kind: 'node' | 'virtualMachine', record: object): object {
+export function markRestored(kind: CommandOf<'BeginRecovery'>['kind'], record: object): object {
+  if (kind === 'schedule') return { ...record, heldBefore: 'NextRun' }
   return kind === 'node' ? markNode(record as NodeRecord) : markVm(record as VmRecord)
 }
 

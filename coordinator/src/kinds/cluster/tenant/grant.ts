@@ -20,6 +20,7 @@ import { findTenant } from './tenant.ts'
 /** What a ResourceQuota cannot hold back: the coordinator itself is asked for these. */
 const OWN_KEYS: ReadonlySet<string> = new Set([
   'snapshotBytes',
+  'backupBytes',
   'virtualMachines',
   'volumes',
   'snapshots',

@@ -169,6 +169,7 @@ const NAMES: Readonly<Record<string, string>> = {
   memoryBytes: 'memory',
   storageBytes: 'storage',
   snapshotBytes: 'snapshots',
+  backupBytes: 'backups',
   virtualMachines: 'machines',
   outsideAddresses: 'external addresses',
 }

@@ -579,6 +579,8 @@ export interface ReportViolationsResponse {
 
 /** No fields. */
 export interface BackupClusterRequest {
+  /** Append the files of uploaded images and of images from volumes. */
+  includeImages?: boolean | undefined;
 }
 
 /** A piece of a backup file. */
@@ -3979,11 +3981,14 @@ export const ReportViolationsResponse: MessageFns<ReportViolationsResponse> = {
 };
 
 function createBaseBackupClusterRequest(): BackupClusterRequest {
-  return {};
+  return { includeImages: undefined };
 }
 
 export const BackupClusterRequest: MessageFns<BackupClusterRequest> = {
-  encode(_: BackupClusterRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: BackupClusterRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.includeImages !== undefined) {
+      writer.uint32(8).bool(message.includeImages);
+    }
     return writer;
   },
 
@@ -4000,6 +4005,14 @@ export const BackupClusterRequest: MessageFns<BackupClusterRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.includeImages = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4012,20 +4025,30 @@ export const BackupClusterRequest: MessageFns<BackupClusterRequest> = {
     }
   },
 
-  fromJSON(_: any): BackupClusterRequest {
-    return {};
+  fromJSON(object: any): BackupClusterRequest {
+    return {
+      includeImages: isSet(object.includeImages)
+        ? globalThis.Boolean(object.includeImages)
+        : isSet(object.include_images)
+        ? globalThis.Boolean(object.include_images)
+        : undefined,
+    };
   },
 
-  toJSON(_: BackupClusterRequest): unknown {
+  toJSON(message: BackupClusterRequest): unknown {
     const obj: any = {};
+    if (message.includeImages !== undefined) {
+      obj.includeImages = message.includeImages;
+    }
     return obj;
   },
 
   create<I extends Exact<DeepPartial<BackupClusterRequest>, I>>(base?: I): BackupClusterRequest {
     return BackupClusterRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<BackupClusterRequest>, I>>(_: I): BackupClusterRequest {
+  fromPartial<I extends Exact<DeepPartial<BackupClusterRequest>, I>>(object: I): BackupClusterRequest {
     const message = createBaseBackupClusterRequest();
+    message.includeImages = object.includeImages ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,59 @@
+/** Determines which backups of a repository can be restored. */
+import type { RepositoryHealth } from '@keelson/shared/node-items'
+import {
+  BackupError,
+  type Damage,
+  inspectRepository,
+  isFailure,
+  type ReadDepth,
+  type Repository,
+  requireTarget,
+} from '@keelson/shared/restic'
+import { defectsOfBackups } from './catalog.ts'
+import { JobError } from './context.ts'
+import { LayerError } from './download.ts'
+import { listSnapshots } from './manifests.ts'
+
+/** The readable snapshots of a repository, and which of them lack data. */
+export type Survey = Pick<Damage, 'snapshots' | 'defects' | 'hasIndexGaps' | 'salvage'>
+
+/** Inspects a repository, which may not exist. */
+export async function surveyRepository(repository: Repository, depth: ReadDepth): Promise<Survey> {
+  const isEmpty = (await repository.snapshotIds()).size === 0
+  const damage = isEmpty ? undefined : await inspectRepository(repository, depth)
+  const snapshots = damage?.snapshots ?? (await listSnapshots(repository))
+  // A share that was unmounted in the meantime looks like lost data.
+  await requireTarget(repository.target, repository.options.signal)
+  return damage ?? { snapshots, defects: new Map(), hasIndexGaps: false, salvage: [] }
+}
+
+/** The result of a survey, as the coordinator gets it. */
+export function healthOf(
+  { name }: Repository,
+  { defects, snapshots }: Pick<Survey, 'defects' | 'snapshots'>,
+): RepositoryHealth {
+  const backups = [...defectsOfBackups(snapshots, defects)]
+  return {
+    repository: name,
+    intact: backups.flatMap(([backup, defect]) => (defect ? [] : backup)),
+    damaged: backups.flatMap(([backup, defect]) => (defect ? { backup, defect } : [])),
+  }
+}
+
+/** Throws the error of a job that read a backup, with the other backups that share its damage. */
+export async function throwWithHealth(repository: Repository, error: unknown): Promise<never> {
+  if (!isFailure(error, 'Damaged', 'WrongKey', 'Other')) throw error
+  await requireTarget(repository.target, repository.options.signal)
+  if (!(await repository.exists()))
+    throw new JobError(
+      new BackupError('Damaged', "the backup's repository is missing from the target"),
+      {
+        health: [{ repository: repository.name, intact: [], damaged: [] }],
+      },
+    )
+  if (error.failure !== 'Damaged') throw error
+  const survey = await surveyRepository(repository, 'Sample').catch(() => Promise.reject(error))
+  const defects = new Map(survey.defects)
+  if (error instanceof LayerError && !defects.has(error.layer)) defects.set(error.layer, 'Corrupt')
+  throw new JobError(error, { health: [healthOf(repository, { ...survey, defects })] })
+}

@@ -1,0 +1,130 @@
+/**
+ * Maintains the plain files in a target's marker directory. They name the cluster that writes to
+ * the target and the sources that were deleted, and reserve the space that a deletion needs.
+ */
+import { randomBytes } from 'node:crypto'
+import { isS3Location, MARKER_REPOSITORY } from '@keelson/shared/backup-format'
+import type { BackupTargetAccess } from '@keelson/shared/node-items'
+import {
+  BackupError,
+  deleteFile,
+  isFailure,
+  listFiles,
+  listTarget,
+  targetBytes,
+  writeFile,
+} from '@keelson/shared/restic'
+import { isEphemeral } from '../pools/index.ts'
+import { type JobContext, JobError } from './context.ts'
+
+/** Followed by a cluster's ID or a repository's name. */
+type Prefix = 'writer-' | 'deleted-'
+
+const RESERVE = 'reserve'
+const RESERVE_BYTES = 16 * 2 ** 20
+const RESERVE_SHARE = 1 / 32
+const PROBE = 'probe'
+const PROBE_BYTES = 65_536
+
+const pathOf = (name: string): string => `${MARKER_REPOSITORY}/${name}`
+
+/** The names that have a marker with this prefix. */
+export async function readMarkers(
+  target: BackupTargetAccess,
+  prefix: Prefix,
+  { signal }: JobContext,
+): Promise<string[]> {
+  const files = await listTarget(target, MARKER_REPOSITORY, signal)
+  return files.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length))
+}
+
+/** Adds the markers that are true and removes those that are false, in order. */
+export async function setMarkers(
+  target: BackupTargetAccess,
+  prefix: Prefix,
+  wanted: readonly (readonly [name: string, isSet: boolean])[],
+  context: JobContext,
+): Promise<void> {
+  const present = new Set(await readMarkers(target, prefix, context))
+  for (const [name, isSet] of wanted) {
+    if (isSet === present.has(name)) continue
+    if (isSet) await writeFile(target, pathOf(prefix + name), Buffer.alloc(0), context.signal)
+    else await deleteFile(target, pathOf(prefix + name), context.signal)
+  }
+}
+
+/** Throws if another cluster writes to the target. */
+export async function requireWriter(
+  target: BackupTargetAccess,
+  context: JobContext,
+): Promise<void> {
+  if (!target.writer) return
+  const writers = await readMarkers(target, 'writer-', context)
+  const otherWriter = writers.find((writer) => writer !== target.writer)
+  if (!otherWriter) return
+  const error = new BackupError('Denied', 'another cluster writes to the backup target')
+  throw new JobError(error, { otherWriter })
+}
+
+/** Makes `writer` the target's writer. If two clusters do so at once, both are refused later. */
+export async function claimTarget(
+  target: BackupTargetAccess,
+  writer: string,
+  takeOver: boolean,
+  context: JobContext,
+): Promise<void> {
+  if (!takeOver) await requireWriter(target, context)
+  const previous = takeOver ? await readMarkers(target, 'writer-', context) : []
+  const replaced = previous.filter((one) => one !== writer).map((one) => [one, false] as const)
+  await setMarkers(target, 'writer-', [[writer, true], ...replaced], context)
+}
+
+/** Throws for a directory that would be lost with the agent's container. */
+export async function requireDurable(
+  { location }: BackupTargetAccess,
+  { temporaryDirectory }: JobContext,
+): Promise<void> {
+  if (isS3Location(location) || !(await isEphemeral(location, temporaryDirectory))) return
+  throw new BackupError(
+    'Denied',
+    `${location} is inside the agent's container and would be lost with it; use S3, or mount a share there, with Helm through agent.backupDirs`,
+  )
+}
+
+/** Fills the reserve, and throws unless there is space beyond it. */
+export async function testWrite(target: BackupTargetAccess, { signal }: JobContext): Promise<void> {
+  const shareBytes = Math.floor((await targetBytes(target, signal)) * RESERVE_SHARE)
+  const wantedBytes = Math.min(RESERVE_BYTES, shareBytes)
+  const reservedBytes = (await listFiles(target, MARKER_REPOSITORY, signal)).get(RESERVE) ?? 0
+  // Zeros would take no space on a file system that compresses.
+  if (reservedBytes < wantedBytes)
+    await writeFile(target, pathOf(RESERVE), randomBytes(wantedBytes), signal)
+  await writeFile(target, pathOf(PROBE), randomBytes(PROBE_BYTES), signal)
+  await deleteFile(target, pathOf(PROBE), signal)
+}
+
+/** Runs a deletion. On a full target, the reserve makes room for restic's lock and index files. */
+export async function withReserve(
+  target: BackupTargetAccess,
+  context: JobContext,
+  deletion: () => Promise<void>,
+): Promise<void> {
+  try {
+    return await deletion()
+  } catch (error) {
+    if (!isFailure(error, 'Full')) throw error
+  }
+  await deleteFile(target, pathOf(RESERVE), context.signal)
+  try {
+    await deletion()
+  } catch (error) {
+    if (!isFailure(error, 'Full')) throw error
+    throw new BackupError(
+      'Full',
+      'the backup target is too full even for a deletion; add space, or remove other files from it',
+    )
+  }
+  await testWrite(target, context).catch((err) =>
+    context.log.debug({ err }, 'cannot refill the reserve'),
+  )
+}
