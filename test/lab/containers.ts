@@ -1,7 +1,7 @@
 /**
- * Debian servers with systemd, sshd and etcd as systemd-nspawn containers, which run at native speed
- * but have no disks or kernel modules. They share a private network with a "workstation", the
- * network namespace in which the CLI runs.
+ * Debian servers with systemd, sshd and etcd as systemd-nspawn containers, which run at native
+ * speed but have no disks or kernel modules. They share a private network with a "workstation",
+ * the network namespace in which the CLI runs.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -14,6 +14,9 @@ import { installTools } from '../suites/packages.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const SUBNET = '192.0.2'
+/** All servers share this machine's CPUs, and its stalls must not start elections. */
+const BUSY_MACHINE =
+  'ETCD_HEARTBEAT_INTERVAL=400 ETCD_ELECTION_TIMEOUT=4000 KEELSON_LEASE_SECONDS=8'
 
 /** One server. */
 export interface Container {
@@ -50,6 +53,8 @@ export interface Containers {
   server(name: string): Container
   /** Runs the CLI, and kills it once its stderr matches `killAt`. */
   run(args: readonly string[], killAt?: RegExp): Promise<CommandResult>
+  /** The same for any program. */
+  exec(command: readonly string[], killAt?: RegExp): Promise<CommandResult>
   stop(): Promise<void>
 }
 
@@ -57,7 +62,7 @@ export interface Containers {
 export interface ContainerOptions {
   /** Their addresses are 192.0.2.11 and up. */
   readonly names: readonly string[]
-  /** A root directory, which is not changed. The default is Debian LAB_SUITE from image/container. */
+  /** A root directory, which is not changed. By default, Debian LAB_SUITE. */
   readonly image?: string
   /** The program that `run` starts; the default is this checkout's CLI. */
   readonly cli?: string
@@ -114,6 +119,7 @@ export async function startContainers(options: ContainerOptions): Promise<Contai
     server: (name) => servers.find((server) => server.name === name)!,
     run: (args, killAt) =>
       runOnWorkstation(site, [options.cli ?? join(ROOT, 'keelson'), ...args], killAt),
+    exec: (command, killAt) => runOnWorkstation(site, command, killAt),
     stop,
   }
 }
@@ -134,6 +140,7 @@ async function runOnWorkstation(
   })
   child.stderr.on('data', (text) => {
     stderr += text
+    if (process.env.LAB_VERBOSE) process.stderr.write(text)
     if (killAt?.test(stderr)) child.kill('SIGKILL')
   })
   const [code] = await once(child, 'close')
@@ -169,7 +176,7 @@ function createContainer(
   }
 
   async function boot(): Promise<void> {
-    // Its own cgroup replaces the scope that systemd would create, which this machine may not run.
+    // It gets a cgroup instead of a systemd scope, because this machine may not run systemd.
     const script = `exec >${directory}/console.log 2>&1
       for top in ${cgroups}; do mkdir -p $top/${namespace}; echo $$ >$top/${namespace}/cgroup.procs; done
       exec systemd-nspawn --boot --directory ${root} --machine ${namespace} --keep-unit --register=no \\
@@ -203,12 +210,14 @@ function createContainer(
   async function reinstall(): Promise<void> {
     await remove()
     await shell(`mkdir -p ${root} ${directory}/upper ${directory}/work
-      mount -t overlay overlay -o lowerdir=${site.image},upperdir=${directory}/upper,workdir=${directory}/work,volatile ${root}
+      cd ${directory}
+      mount -t overlay overlay -o lowerdir=${site.image},upperdir=upper,workdir=work,volatile root
       echo ${name} >${root}/etc/hostname
       tr -d - </proc/sys/kernel/random/uuid >${root}/etc/machine-id
       rm -f ${root}/etc/ssh/ssh_host_*
       cp ${site.directory}/host-key ${root}/etc/ssh/ssh_host_ed25519_key
       install -D -m 600 ${site.directory}/.ssh/id_ed25519.pub ${root}/root/.ssh/authorized_keys
+      echo 'DefaultEnvironment=${BUSY_MACHINE}' >>${root}/etc/systemd/system.conf
       ip netns add ${namespace}
       ip -n ${site.namespace} link add to-${name} master lan up type veth peer eth0 netns ${namespace}
       ip -n ${namespace} link set lo up
