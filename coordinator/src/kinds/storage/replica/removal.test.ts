@@ -1,3 +1,4 @@
+import { RACK_LABEL } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
 import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
@@ -124,4 +125,23 @@ it('rolls a volume back after its dead primary was replaced', async () => {
     kind: 'VolumeRollback',
     phase: 'Succeeded',
   })
+})
+
+it('separates both ends of an interrupted move if they share a rack', async () => {
+  const racks = Object.entries({ a: 'x', d: 'x', e: 'x', b: 'y', f: 'y', c: 'z' }).map(
+    ([node, rack]) => `node label ${node} ${RACK_LABEL}=${rack}`,
+  )
+  const cluster = await prepareCluster({ prepare: [...racks, ...COPIED, 'node offline b'] })
+  cluster.wait(60)
+  expect(dataNodes(cluster)).toEqual(['a', 'f'])
+  expect(cluster.state.volumes.get('v')!.status.crowdedNodes).toBeUndefined()
+})
+
+it('announces the loss of a restore whose snapshot is only on the lost node', async () => {
+  const { script } = await prepareCluster({
+    layout: 'unreplicated',
+    prepare: ['snapshot create s --volume v'],
+  })
+  await script('snapshot restore s --volume copy --replicas 2', 'node offline a')
+  await expect(script('node lose a')).rejects.toThrow('newest data of copy, v')
 })

@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest'
+import { createMissingTenants } from '../../controllers/tenants.ts'
+import { startCluster } from './fixture.ts'
+
+const SHOP = { tenant: 'shop' }
+
+it('shows a tenant the wait of its operation, without remedies or foreign names', async () => {
+  const { ask, report, state, term } = await startCluster()
+  const spec = { sizeBytes: String(2 ** 30), replicas: 1 }
+  await ask('CreateVolume', { name: 'ledger', tenant: 'bank', spec })
+  await ask('CreateVolume', { name: 'data', spec }, SHOP)
+  await createMissingTenants(term)
+  await report()
+  await ask('ResizeVolume', { name: 'data', sizeBytes: String(2 ** 31) }, SHOP)
+  const operation = state.runningOperations()[0]!
+  const { name } = operation.meta
+  const waiting = {
+    reason: `${operation.subject} to follow volume/ledger of bank`,
+    remedy: 'keelson node delete n0 --lost',
+    node: 'n0',
+    since: 1,
+    stalled: true,
+  }
+  await term.pipeline.append([{ kind: 'operation', id: name, value: { ...operation, waiting } }])
+
+  for (const [method, request] of [
+    ['GetOperation', { name }],
+    ['ListOperations', {}],
+  ] as const) {
+    expect(JSON.stringify(await ask(method, request))).toContain(waiting.remedy)
+    const answer = JSON.stringify(await ask(method, request, SHOP))
+    expect(answer).toContain('volume/data to follow volume/… of …')
+    expect(answer).not.toMatch(/ledger|bank|--lost/)
+  }
+  await expect(ask('CreateSnapshot', { name: 's', volume: 'data' }, SHOP)).rejects.toMatchObject({
+    reason: 'in-use',
+    details: [],
+  })
+  await expect(ask('ListOperations', { where: ['waiting.remedy!='] }, SHOP)).rejects.toMatchObject({
+    code: 'PERMISSION_DENIED',
+  })
+})
