@@ -243,6 +243,10 @@ it('creates a router, a security group, and a VM that uses them', async () => {
   await user.audit('security-group-form')
   await submit()
 
+  const publicKey = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
+  await user.visit('ssh-keys')
+  await act('New SSH key', { Name: 'laptop', 'Public key': publicKey })
+
   await user.visit('machines')
   await user.open('New VM', {
     Name: 'web',
@@ -264,7 +268,7 @@ it('creates a router, a security group, and a VM that uses them', async () => {
   await submit()
   expect(await specOf('vm', 'shop/web')).toMatchObject({
     compute: { vcpus: 1 },
-    cloudInit: { userData: USER_DATA },
+    cloudInit: { sshKeys: [publicKey], userData: USER_DATA },
   })
   await user.visit('machines/web')
   await shows('ssh debian@192.0.2.')
@@ -275,6 +279,8 @@ it('creates a router, a security group, and a VM that uses them', async () => {
 
 it('changes a VM on its page', async () => {
   await shows('Running', user.page.locator('main header.title'))
+  await act('Reset')
+  expect(await cluster.ok('event list')).toContain('without a shutdown')
   await act('Resize', { Preset: 'Medium' })
   await act('Add disk', { Size: '1GiB', Replicas: '1' })
   await shows('local', row('disk1'))

@@ -1,4 +1,5 @@
 /** Defines the dialogs that create and manage disk images. */
+import { IMAGE_CATALOG } from '@keelson/shared/image-catalog'
 import { type Image, qualifiedName, type Volume } from '@keelson/shared/model'
 import { callApi, createImage, deleteImage } from '@keelson/shared/web'
 import { useIdentity } from '../data/index.ts'
@@ -25,6 +26,7 @@ const UNKNOWN_SHA256 = '0'.repeat(64)
 
 const useSourceOptions: UseOptions = () => [
   { value: 'file', label: 'Upload a file' },
+  { value: 'catalog', label: 'Official cloud image' },
   { value: 'volume', label: 'Copy a volume' },
   {
     value: 'url',
@@ -62,12 +64,13 @@ function imageCommand(values: Values): string {
     from: source,
     ...checksumOf(checksum),
     'from-volume': volume,
+    'from-catalog': values.catalog,
     private: isPrivate(values),
     tenant,
   })
 }
 
-/** Creates an image from a file, a volume or a URL. */
+/** Creates an image from the catalog, a file, a volume or a URL. */
 export const CREATE_IMAGE: Action<Managed> = {
   title: 'New image',
   done: 'created',
@@ -83,6 +86,14 @@ export const CREATE_IMAGE: Action<Managed> = {
       kind: 'choice',
       initial: 'file',
       useOptions: useSourceOptions,
+    },
+    {
+      name: 'catalog',
+      label: 'System',
+      kind: 'choice',
+      required: true,
+      when: from('catalog'),
+      options: IMAGE_CATALOG.map(({ name, title }) => ({ value: name, label: title })),
     },
     {
       name: 'file',
@@ -121,7 +132,7 @@ export const CREATE_IMAGE: Action<Managed> = {
   ],
   commandOf: (_, values) => imageCommand(values),
   async run(_, values, dryRun, context) {
-    const { checksum, name = '', tenant = '', url, volume } = values
+    const { catalog, checksum, name = '', tenant = '', url, volume } = values
     const file = fileOf(values.file)
     if (file) {
       const sha256 = dryRun ? UNKNOWN_SHA256 : await uploadFile(file, tenant, context)
@@ -133,14 +144,14 @@ export const CREATE_IMAGE: Action<Managed> = {
       })
       return `${name}: from ${file.name}, ${bytes(file.size)}`
     }
-    const source = volume ? { volume } : { url, ...checksumOf(checksum) }
+    const source = catalog ? { catalog } : volume ? { volume } : { url, ...checksumOf(checksum) }
     await callApi(createImage, {
       name,
       tenant,
       spec: { ...source, private: isPrivate(values) },
       dryRun,
     })
-    return `${name}: from ${volume || url}`
+    return `${name}: from ${catalog || volume || url}`
   },
 }
 

@@ -61,7 +61,7 @@ const END_MAINTENANCE: Action<Node> = {
   commandOf: ({ meta }) => cli('node restore', [meta.name]),
   async run({ meta: { name } }, _, dryRun) {
     await callApi(restoreNode, { name, dryRun })
-    return 'The node becomes schedulable. VMs do not move back automatically.'
+    return 'The node becomes schedulable. Its VMs migrate back once their replicas have resynced.'
   },
 }
 

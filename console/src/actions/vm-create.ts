@@ -1,19 +1,27 @@
 /** The form that creates a VM with its disks, interfaces and floating IP. */
 import { qualifiedName } from '@keelson/shared/model'
-import { callApi, createVirtualMachine, getImage, getRouter } from '@keelson/shared/web'
+import {
+  callApi,
+  createVirtualMachine,
+  getImage,
+  getRouter,
+  getVmDefaults,
+} from '@keelson/shared/web'
 import {
   applyCommand,
+  cli,
   type Field,
   linesOf,
   nameField,
   networkOptions,
   rowsOf,
+  sizeValue,
   TENANT_FIELD,
-  useImageOptions,
   useVolumeOptions,
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
+import { importCatalogImage, useBootImageOptions } from './catalog-image.ts'
 import {
   changeFloatingIp,
   type FloatingIpChange,
@@ -22,16 +30,18 @@ import {
 } from './floating-ip.ts'
 import { parseLabels, withMembership } from './label-changes.ts'
 import { LABELS_FIELD } from './labels.ts'
-import { RemainingQuota } from './remaining-quota.tsx'
 import { GROUPS_FIELD } from './security-group.ts'
+import { PUBLIC_KEYS_FIELD, useSavedKeyOptions } from './ssh-key.ts'
+import { DefaultsAndQuota } from './vm-defaults.tsx'
 import { computeFields, computeOf, STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
 
 const MIB = 2 ** 20
+/** For an empty boot disk, on a cluster whose default is the image's size. */
+const BLANK_DISK_BYTES = 20 * 2 ** 30
 
-function checkPublicKeys(text: string): void {
-  // Checked here, so that the dry run never sends a private key.
-  if (text.includes('PRIVATE KEY'))
-    throw new Error('This is a private key. Paste the .pub file instead')
+/** A field that the coordinator fills in if it stays empty. */
+function defaulted(field: Field): Field {
+  return { ...field, required: false, initial: '', placeholder: 'Default' }
 }
 
 const DISK_COLUMNS: readonly Field[] = [
@@ -55,7 +65,7 @@ const DISK_COLUMNS: readonly Field[] = [
 const FIELDS: readonly Field[] = [
   nameField('VM'),
   TENANT_FIELD,
-  ...computeFields('2', '4GiB'),
+  ...computeFields('', '').map((field) => (field.required ? defaulted(field) : field)),
   {
     heading: 'Storage',
     name: 'source',
@@ -74,7 +84,7 @@ const FIELDS: readonly Field[] = [
     label: 'Image',
     kind: 'choice',
     required: true,
-    useOptions: useImageOptions,
+    useOptions: useBootImageOptions,
     when: ({ source }) => source === 'image' || source === 'iso',
     errorPattern: /^image /,
   },
@@ -91,12 +101,11 @@ const FIELDS: readonly Field[] = [
     name: 'size',
     label: 'Boot disk size',
     kind: 'size',
-    required: true,
-    initial: '20GiB',
+    placeholder: 'Default',
     when: ({ source }) => source !== 'volume',
     errorPattern: /disks\[0\].*size|quota.*storage|storage.*quota/,
   },
-  ...STORAGE_FIELDS,
+  ...STORAGE_FIELDS.map(defaulted),
   {
     name: 'disks',
     label: 'Data disks',
@@ -111,6 +120,7 @@ const FIELDS: readonly Field[] = [
     label: 'Networks',
     kind: 'multi',
     useOptions: networkOptions(),
+    hint: 'Without a choice, the VM gets the default network.',
     errorPattern: /^spec\.interfaces|^network /,
   },
   GROUPS_FIELD,
@@ -125,13 +135,13 @@ const FIELDS: readonly Field[] = [
   },
   {
     heading: 'cloud-init',
-    name: 'keys',
-    label: 'SSH public keys',
-    kind: 'lines',
-    placeholder: 'ssh-ed25519 AAAA…',
-    validate: checkPublicKeys,
-    errorPattern: /ssh.?key/i,
+    name: 'savedKeys',
+    label: 'Saved keys',
+    kind: 'multi',
+    useOptions: useSavedKeyOptions,
+    hint: 'The VM gets all of them, unless you choose or paste keys.',
   },
+  PUBLIC_KEYS_FIELD,
   {
     name: 'userData',
     label: 'User data',
@@ -159,6 +169,7 @@ const FIELDS: readonly Field[] = [
     options: ['Windows'],
   },
   { group: 'Advanced', ...LABELS_FIELD },
+  { group: 'Advanced', name: 'offline', label: 'No default network', kind: 'flag' },
   { group: 'Advanced', name: 'tpm', label: 'TPM', kind: 'flag' },
   {
     group: 'Advanced',
@@ -189,8 +200,24 @@ async function disksOf(values: Values): Promise<readonly object[]> {
   return [...disks, ...rowsOf(values.disks).map((row, index) => disk(`disk${index + 1}`, row))]
 }
 
+/** The coordinator sizes only VMs from an image, and the router check needs the network. */
+async function withDefaults(values: Values): Promise<Values> {
+  const { cpus, memory, networks, offline, size, source, tenant = '' } = values
+  const defaults = (await callApi(getVmDefaults, { tenant })).defaults!
+  return {
+    ...values,
+    cpus: cpus || String(defaults.vcpus),
+    memory: memory || sizeValue(defaults.memoryBytes),
+    size: size || (source === 'image' ? '' : String(defaults.diskBytes || BLANK_DISK_BYTES)),
+    networks: networks || (offline ? '' : defaults.network),
+  }
+}
+
+const needsImport = ({ catalog, image }: Values): boolean => Boolean(catalog) && catalog === image
+
 async function requestOf(values: Values) {
-  const { emulated, firmware, keys, name = '', os, tenant = '', tpm, userData } = values
+  const sshKeys = [...linesOf(values.savedKeys), ...linesOf(values.keys)]
+  const { emulated, firmware, name = '', os, tenant = '', tpm, userData } = values
   const spec = {
     runPolicy: values.start ? 'Always' : 'Halted',
     compute: {
@@ -205,8 +232,8 @@ async function requestOf(values: Values) {
       network,
       ...(emulated && { model: 'E1000e' }),
     })),
-    ...((values.source === 'image' || keys || userData) && {
-      cloudInit: { sshKeys: linesOf(keys), userData },
+    ...((values.source === 'image' || sshKeys.length > 0 || userData) && {
+      cloudInit: { ...(sshKeys.length > 0 && { sshKeys }), userData },
     }),
   }
   return {
@@ -235,19 +262,28 @@ export const CREATE_VM: Action<Managed> = {
   done: 'created',
   method: 'CreateVirtualMachine',
   isWide: true,
-  note: RemainingQuota,
+  note: DefaultsAndQuota,
   makes: ({ name = '', tenant }) => `vm/${qualifiedName(tenant, name)}`,
   fieldsOf: () => FIELDS,
   async commandOf(_, values) {
-    const { spec, ...meta } = await requestOf(values)
-    const create = applyCommand('VirtualMachine', meta, spec)
-    return values.router ? `${create}\n${await floatingIpCommand(floatingIpOf(values))}` : create
+    const { spec, ...meta } = await requestOf(await withDefaults(values))
+    return [
+      ...(needsImport(values) ? [cli('image create', [values.catalog!])] : []),
+      applyCommand('VirtualMachine', meta, spec),
+      ...(values.router ? [await floatingIpCommand(floatingIpOf(values))] : []),
+    ].join('\n')
   },
-  async run(_, values, dryRun) {
-    const { name, router } = values
+  async run(_, given, dryRun, { signal }) {
+    const values = await withDefaults(given)
+    const { catalog = '', name, router } = values
     if (router) await checkRouter(values)
+    if (needsImport(values)) {
+      if (dryRun) return `${name}: is checked and placed after ${catalog} has been downloaded`
+      await importCatalogImage(catalog, signal)
+    }
     const { placementReport, migrationWarning } = await callApi(createVirtualMachine, {
       ...(await requestOf(values)),
+      noDefaultNetwork: true,
       dryRun,
     })
     const placement = placementReport?.summary ?? `${values.cpus} vCPU, ${values.memory}`

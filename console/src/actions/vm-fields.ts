@@ -79,6 +79,8 @@ export const STORAGE_FIELDS: readonly Field[] = [
 
 /** The spec of a new volume, stored as `STORAGE_FIELDS` say. */
 export const volumeSpecOf = (values: Values, size = ''): object => ({
-  sizeBytes: parseSize(size),
-  ...(values.class ? { storageClass: values.class } : { replicas: Number(values.replicas) }),
+  ...(size && { sizeBytes: parseSize(size) }),
+  ...(values.class
+    ? { storageClass: values.class }
+    : values.replicas && { replicas: Number(values.replicas) }),
 })

@@ -13,20 +13,29 @@ function powerAction(
   action: 'Start' | 'Stop' | 'Restart',
   effect: string,
   runPolicy?: RunPolicy,
+  force = false,
 ): Action<VirtualMachine> {
+  const grace = force && { graceSeconds: 0 }
   return {
     title: action,
     done: 'requested',
     appliesTo: ({ status }) => status.phase !== (action === 'Start' ? 'Running' : 'Stopped'),
     method: 'PowerVirtualMachine',
     ...(runPolicy && { isElsewhere: true }),
-    commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name]),
+    commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name], { force }),
     async run({ meta: { name } }, _, dryRun) {
       const { spec, status } = (await callApi(getVirtualMachine, { name })).virtualMachine!
       const isManual = spec.runPolicy === 'Manual' && status.engine?.name === 'libvirt'
-      if (runPolicy && !isManual) await callApi(updateVirtualMachine, { name, runPolicy, dryRun })
+      if (runPolicy && !isManual)
+        await callApi(updateVirtualMachine, { name, runPolicy, dryRun, ...grace })
       else
-        await callApi(powerVirtualMachine, { name, action, seenStarts: status.starts ?? 0, dryRun })
+        await callApi(powerVirtualMachine, {
+          name,
+          action,
+          seenStarts: status.starts ?? 0,
+          dryRun,
+          ...grace,
+        })
       return effect
     },
   }
@@ -37,4 +46,16 @@ export const POWER_ACTIONS: readonly Action<VirtualMachine>[] = [
   powerAction('Start', 'starts, on its previous node if possible', 'Always'),
   powerAction('Stop', 'shuts down, and is powered off if the guest does not respond', 'Halted'),
   powerAction('Restart', 'shuts down and starts again on its node'),
+]
+
+/** The same calls with `--force`. */
+export const HARD_POWER_ACTIONS: readonly Action<VirtualMachine>[] = [
+  {
+    ...powerAction('Stop', 'is powered off at once, and loses unsaved data', 'Halted', true),
+    title: 'Power off',
+  },
+  {
+    ...powerAction('Restart', 'is power-cycled at once, and loses unsaved data', undefined, true),
+    title: 'Reset',
+  },
 ]

@@ -15,7 +15,7 @@ import type { Action } from './action.ts'
 import { labelsAction } from './labels.ts'
 import { protectionActions } from './protection.ts'
 import { RESIZE_VM } from './vm-edit.ts'
-import { POWER_ACTIONS } from './vm-power.ts'
+import { HARD_POWER_ACTIONS, POWER_ACTIONS } from './vm-power.ts'
 import { CLONE_VM } from './vm-snapshot.ts'
 
 const POLICIES: readonly RunPolicy[] = ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once']
@@ -47,6 +47,7 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
   },
   RESIZE_VM,
   CLONE_VM,
+  ...HARD_POWER_ACTIONS,
   labelsAction('vm'),
   {
     title: 'Set run policy',

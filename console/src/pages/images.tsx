@@ -51,6 +51,11 @@ export const Images = resourcePage({
   sections: Source,
 })
 
+function originOf({ catalog, url, volume }: Image['spec']): string {
+  if (catalog) return `${catalog} in the catalog`
+  return url || (volume ? `volume ${volume}` : 'an uploaded file')
+}
+
 function Source({ of: { meta, spec, status } }: { readonly of: Image }): JSX.Element {
   const createVm = { ...CREATE_VM, preset: { image: meta.name, tenant: meta.tenant ?? '' } }
   return (
@@ -61,8 +66,11 @@ function Source({ of: { meta, spec, status } }: { readonly of: Image }): JSX.Ele
       <Section title="Source">
         <Facts
           of={[
-            ['From', spec.url || (spec.volume ? `volume ${spec.volume}` : 'an uploaded file')],
-            [spec.sha512 ? 'SHA-512' : 'SHA-256', spec.sha512 || spec.sha256 || '–'],
+            ['From', originOf(spec)],
+            [
+              spec.sha512 ? 'SHA-512' : 'SHA-256',
+              spec.sha512 || spec.sha256 || status.sha256 || '–',
+            ],
           ]}
         />
       </Section>

@@ -67,6 +67,14 @@ export const PAGES: readonly Page[] = [
     icon: 'M2 3h12v8H2zM6 14h4M8 11v3',
   },
   {
+    name: 'ssh-keys',
+    subjects: ['ssh-key'],
+    title: 'SSH keys',
+    parent: 'machines',
+    view: lazy(async () => (await import('./ssh-keys.tsx')).SshKeys),
+    needs: 'ListSshKeys',
+  },
+  {
     name: 'images',
     subjects: ['image'],
     title: 'Images',

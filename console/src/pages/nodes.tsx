@@ -11,7 +11,7 @@ function stateOf({ spec, status }: Node): StatusLabel {
   if (status.phase === 'Offline') return ['bad', 'Offline']
   if (status.phase === 'Pending') return ['work', 'Pending']
   if (status.maintenanceUntil !== undefined) return ['hold', 'Maintenance']
-  return spec.schedulable ? ['ok', 'Online'] : ['hold', 'Cordoned']
+  return spec.schedulable ? ['ok', spec.witness ? 'Witness' : 'Online'] : ['hold', 'Cordoned']
 }
 
 export const Nodes = resourcePage({

@@ -70,7 +70,7 @@ function useSteps(): readonly Step[] {
     ...(isClusterWide ? cluster : []),
     {
       title: 'Add an image',
-      text: "Upload your distribution's cloud image, or an installer ISO.",
+      text: 'Import an official cloud image, or upload your own or an installer ISO.',
       action: CREATE_IMAGE,
       count: useCount(listImages, 'image'),
     },
@@ -82,8 +82,8 @@ function useSteps(): readonly Step[] {
     },
     {
       title: 'Create a VM',
-      text: 'Choose the image and the network, and paste your SSH public key.',
-      action: { ...CREATE_VM, preset: pools === 1 ? { replicas: '1' } : {} },
+      text: 'Choose an image. Empty fields get the defaults and your saved SSH keys.',
+      action: CREATE_VM,
       count: 0,
     },
   ]

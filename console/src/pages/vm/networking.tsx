@@ -12,7 +12,7 @@ import {
 } from '../../actions/index.ts'
 import { CopyCommand, Section, Table } from '../../components/index.ts'
 import { count } from '../../format.ts'
-import { shellQuote, useRouters } from '../../forms/index.ts'
+import { cli, shellQuote, useRouters } from '../../forms/index.ts'
 import { routeHref } from '../../route.ts'
 import { FloatingIpTable, NewFloatingIp } from '../network/index.ts'
 import { Links } from '../resource-list/index.ts'
@@ -41,13 +41,20 @@ export function SshCommand({ of: vm }: Props): JSX.Element {
   if (!address) return <span class="dim">The VM has no IP address.</span>
   const source = vm.spec.disks[0]?.source
   const image = source?.type === 'NewVolume' ? source.newVolume.spec.image : undefined
-  const user = DEFAULT_USER.exec(image ?? '')?.[0] ?? 'USER'
-  const command = `ssh ${shellQuote(`${user}@${address}`)}`
+  const loginUser = vm.spec.cloudInit?.loginUser
+  const user = loginUser ?? DEFAULT_USER.exec(image ?? '')?.[0] ?? 'USER'
+  const isRelayed =
+    !floating &&
+    vm.status.engine?.name === 'libvirt' &&
+    vm.status.interfaces.some(({ ipAddresses, portKey }) => portKey && ipAddresses.length > 0)
+  const command = isRelayed
+    ? cli('vm ssh', [loginUser ? vm.meta.name : `${user}@${vm.meta.name}`])
+    : `ssh ${shellQuote(`${user}@${address}`)}`
   return (
     <span class="actions">
       <code>{command}</code>
       <CopyCommand command={command} look="icon" />
-      {!floating && <span class="dim">from the VM's network</span>}
+      {!floating && !isRelayed && <span class="dim">from the VM's network</span>}
     </span>
   )
 }

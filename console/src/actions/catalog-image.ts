@@ -1,0 +1,31 @@
+/** Offers catalog images in the VM form, and imports one on first use. */
+import { IMAGE_CATALOG } from '@keelson/shared/image-catalog'
+import { localName } from '@keelson/shared/model'
+import { callApi, createImage, getImage } from '@keelson/shared/web'
+import { type UseOptions, useImageOptions } from '../forms/index.ts'
+
+const POLL_MS = 1_000
+
+/** The existing images, then the other catalog entries, which also set the value `catalog`. */
+export const useBootImageOptions: UseOptions = (values) => {
+  const existing = useImageOptions(values)?.map((option) => ({ ...option, sets: { catalog: '' } }))
+  if (!existing || values.source !== 'image') return existing
+  const names = new Set(existing.map(({ value }) => localName(value)))
+  const offered = IMAGE_CATALOG.filter(({ name }) => !names.has(name)).map(({ name, title }) => ({
+    value: name,
+    label: `${title} (download)`,
+    sets: { catalog: name },
+  }))
+  return [...existing, ...offered]
+}
+
+/** Imports an image and waits until it is ready. Closing the dialog only ends the wait. */
+export async function importCatalogImage(name: string, signal: AbortSignal): Promise<void> {
+  let { image } = await callApi(createImage, { name, spec: { catalog: name } })
+  while (image?.status.phase === 'Pending') {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS))
+    signal.throwIfAborted()
+    image = (await callApi(getImage, { name })).image
+  }
+  if (image?.status.phase !== 'Ready') throw new Error(`image ${name}: ${image?.status.message}`)
+}
