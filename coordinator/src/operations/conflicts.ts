@@ -81,6 +81,8 @@ const TABLE = {
   relocating: { refuses: ['migrate', 'snapshot', 'resize', 'attach', 'open'] },
   // Snapshots, VM snapshots, images, backups and backup targets
   reading: { refuses: ['delete'] },
+  /** Replicas are being created from the snapshot, so its copies must stay where they are. */
+  seeding: { refuses: ['delete', 'move-replica'] },
   // The cluster, nodes, pools and disks
   'running-plan': { refuses: ['plan'] },
   wiping: { refuses: ['update'] },

@@ -12,11 +12,11 @@ import {
   type SnapshotReplica,
   snapshotCopies,
   snapshotPhase,
-  sourceOf,
+  subjectName,
   TRANSFER_TIMEOUT_MS,
   type Volume,
-  wasProvisioned,
 } from '@keelson/shared/model'
+import { findConflict } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 
@@ -166,15 +166,6 @@ export function areCopiesSettled(draft: Draft, volume: Volume, move: ReplicaMove
 
 /** A volume that is still being made of the snapshot, or is about to be. */
 export function restoreInProgress(state: StateView, snapshot: Snapshot): string | undefined {
-  const own = state.volumes.get(snapshot.spec.volume)
-  if (own?.status.rollback?.snapshot === snapshot.meta.name) return own.meta.name
-  for (const { node } of snapshot.status.replicas)
-    for (const name of state.nodeIndex.volumesOn(node)) {
-      const volume = state.volumes.get(name)
-      if (!volume || sourceOf(volume) !== snapshot.meta.name) continue
-      if (state.runningOperation('SnapshotRestore', `volume/${name}`)) return name
-      if (volume.status.move) continue
-      if (volume.status.replicas.some((one) => isDiskful(one) && !wasProvisioned(one))) return name
-    }
-  return undefined
+  const claim = findConflict(state, `snapshot/${snapshot.meta.name}`, 'move-replica')
+  return claim && subjectName(claim.operation)
 }

@@ -48,7 +48,7 @@ export function volumeClaim(volume: Volume, activity: Activity, description: str
 /** The claim of a clone, restore or rollback on the snapshot that it creates replicas from. */
 export function sourceSnapshotClaim(volume: Volume): Claim {
   const description = `it is being restored to volume "${volume.meta.name}"`
-  return { subject: `snapshot/${sourceOf(volume)}`, activity: 'reading', description }
+  return { subject: `snapshot/${sourceOf(volume)}`, activity: 'seeding', description }
 }
 
 /** Raises FAILED_PRECONDITION if the volume is being deleted, or a claim refuses the intent. */
