@@ -81,6 +81,12 @@ it('keeps the tunnels while an offline node still encrypts, until it is deleted'
   await set(false)
   await confirm(4)
   expect([phase(), encrypting(), specOn(1)?.peers.length]).toEqual(['Disabling', [0], 2])
+  expect(await cluster.findings()).toContainEqual(
+    expect.objectContaining({
+      reason: 'TransitEncryptionUnfinished',
+      effect: expect.stringMatching(/^n0 is offline; .* node delete n0 --lost/),
+    }),
+  )
   await expect(set(true)).rejects.toMatchObject({ details: ['node n0: it is offline'] })
   await cluster.call('DeleteNode', { name: 'n0', lost: true })
   await confirm(10)

@@ -2,7 +2,7 @@ import { CA_ROTATION_CAPABILITY } from '@keelson/shared/model'
 import { createAuthority } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
-import { canReissue, pendingNodes } from '../../kinds/index.ts'
+import { canReissue, describeRotationWait, pendingNodes } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createPopulatedWorld, helloOf } from '../../testing/index.ts'
@@ -53,12 +53,15 @@ it('issues nothing from the new CA while an online node does not trust it', asyn
   expect(pendingNodes(state)).toMatchObject([
     { name: 'n0', reason: 'its agent is too old; upgrade it' },
   ])
+  expect(describeRotationWait(state)).toBe('waiting for node n0 (its agent is too old; upgrade it)')
   const hello = helloOf('n0', { capabilities: [CA_ROTATION_CAPABILITY] })
   run('RecordHello', 'n0', { hello, address: '' })
   expect(pendingNodes(state)).toMatchObject([{ name: 'n0', progressing: true }])
   expect(canReissue(state)).toBe(false)
   run('SetNodePhase', 'test', { node: 'n0', phase: 'Offline', reason: '' })
   expect(canReissue(state)).toBe(true)
+  run('ReissueCertificates', 'test', {})
+  expect(describeRotationWait(state)).toMatch(/node n0 \(offline\) and 3 more; .* --ignore-nodes/)
 })
 
 it.each([

@@ -3,7 +3,7 @@
  * a missing cluster backup.
  */
 
-import { pendingNodes, revokedNodes } from '../../kinds/index.ts'
+import { describeRotationWait, pendingNodes, revokedNodes } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
@@ -117,7 +117,7 @@ function certificateTroubles(state: StateView): readonly FindingGroup[] {
       one: 'A CA rotation is in progress',
       many: '',
       command,
-      effect: () => 'the old CA stays trusted until it is retired',
+      effect: () => `the old CA is still trusted; ${describeRotationWait(state)}`,
       cases: next ? [{ subject: 'cluster/authority', since: next.startedAt }] : [],
     },
     {

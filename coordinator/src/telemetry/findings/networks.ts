@@ -1,5 +1,5 @@
 /** Reports networks that nodes cannot set up, or that are out of addresses. */
-import { subnetUsage, transitEncryptionStatus } from '../../kinds/index.ts'
+import { rolloutWaits, subnetUsage, transitEncryptionStatus } from '../../kinds/index.ts'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import { createCaseFinder, type FindingCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
@@ -34,6 +34,14 @@ export function networkFindings(state: StateView): readonly FindingGroup[] {
       many: 'The WireGuard tunnels of {} nodes are not ready',
       command: 'keelson cluster transit-encryption show',
       cases: brokenTunnels(state),
+    },
+    {
+      reason: 'TransitEncryptionUnfinished',
+      urgency: 'Soon',
+      one: 'The change of encryption in transit is waiting for {}',
+      many: 'The change of encryption in transit is waiting for {} nodes',
+      command: 'keelson cluster transit-encryption show',
+      cases: rolloutWaits(state).map(({ message, node }) => ({ subject: `node/${node}`, message })),
     },
     {
       reason: 'NetworkFull',

@@ -9,8 +9,10 @@ import {
   isLocked,
   SOUND_CONDITION,
   type StoragePool,
+  subjectName,
   type Volume,
 } from '@keelson/shared/model'
+import { whyMembershipFrozen } from '../../kinds/index.ts'
 import { createSelection, poolId, replicationProfileOf, type StateView } from '../../state/index.ts'
 import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
@@ -56,7 +58,29 @@ export function storageFindings(state: StateView): readonly FindingGroup[] {
       effect: effectOf('VolumeDegraded'),
     },
   ])
-  return [failed!, ...poolFindings(state), degraded!, missingVotes(state)]
+  return [
+    failed!,
+    staleVolumes(state, degraded!.cases),
+    ...poolFindings(state),
+    degraded!,
+    missingVotes(state),
+  ]
+}
+
+/** The degraded volumes that healing leaves alone until an administrator decides. */
+function staleVolumes(state: StateView, degraded: readonly FindingCase[]): FindingGroup {
+  return {
+    reason: 'VolumeStale',
+    urgency: 'Now',
+    one: 'The online replicas of volume {} may lack its latest writes',
+    many: 'The online replicas of {} volumes may lack their latest writes',
+    command: 'keelson volume show {}',
+    commandOfMany: 'keelson volume list',
+    cases: degraded.flatMap(({ subject }) => {
+      const frozen = whyMembershipFrozen(state, state.volumes.get(subjectName({ subject }))!)
+      return frozen ? { subject, message: `${frozen.problem}; ${frozen.remedy}` } : []
+    }),
+  }
 }
 
 const withTwoVotes = createSelection(

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
+import { storageFindings } from '../../../telemetry/findings/storage.ts'
 import { nextReport } from '../../../testing/operations/agents.ts'
 import {
   type ModelCluster,
@@ -63,6 +64,8 @@ describe.each(['two replicas', 'three nodes'] as const)('%s', (layout) => {
     expect(conditions.find(({ type }) => type === 'Healed')?.message).toMatch(
       /a may have writes that b lacks; bring a back, or .* attach v --node b --force/,
     )
+    const finding = storageFindings(cluster.state).find(({ reason }) => reason === 'VolumeStale')
+    expect(finding?.cases).toMatchObject([{ subject: 'volume/v' }])
     await cluster.script('volume attach v --node b --force')
     expect(heal(cluster)).toBeDefined()
   })
@@ -132,5 +135,16 @@ it('trusts two of three replicas after a power cut, although one resyncs', async
   report(cluster, 'c', { without: 'a', disk: 'Inconsistent', isFirst: true })
   await loseA(cluster)
   report(cluster, 'bc', { without: 'a' })
+  expect(heal(cluster)).toBeDefined()
+})
+
+it('names the way out if a move on DRBD 8.4 has disconnected the only survivor', async () => {
+  const cluster = await prepareCluster({ layout: 'DRBD 8.4' })
+  await cluster.script('volume move v --from b --to d', 'operation cancel volume/v')
+  await loseA(cluster)
+  cluster.wait(60)
+  await expect(cluster.script('replica remove v --node a')).rejects.toThrow('--node b --force')
+  await expect(cluster.script('node lose a')).rejects.toThrow('has the newest data')
+  await cluster.script('volume attach v --node b --force')
   expect(heal(cluster)).toBeDefined()
 })
