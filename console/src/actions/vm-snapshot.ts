@@ -13,7 +13,7 @@ import {
   rollbackVirtualMachine,
 } from '@keelson/shared/web'
 import { countWithNoun, formatDateTime } from '../format.ts'
-import { cli, linesOf, nameField } from '../forms/index.ts'
+import { cli, linesOf, nameField, useClassOptions } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { formatLabels, withMembership } from './label-changes.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
@@ -58,29 +58,39 @@ function cloneAction<Row extends Managed>(sourceOf: (row: Row) => CloneSource): 
     makes: ({ name = '', tenant }) => `vm/${qualifiedName(tenant, name)}`,
     fieldsOf: ([row]) => [
       nameField('VM', nameAfter(row, 'clone')),
-      { ...GROUPS_FIELD, hint: 'Not copied. A VM without a group accepts all traffic.' },
+      { ...GROUPS_FIELD, hint: "In addition to the source's groups" },
+      {
+        name: 'storageClass',
+        label: 'Storage class',
+        kind: 'choice',
+        useOptions: useClassOptions,
+        placeholder: 'Same as the source',
+      },
       { name: 'start', label: 'Start the clone', kind: 'flag' },
     ],
-    commandOf(row, { groups, name, start }) {
+    commandOf(row, { groups, name, start, storageClass }) {
       const label = formatLabels(withMembership({}, linesOf(groups)))
       const { snapshot, virtualMachine } = sourceOf(row)
       return cli('vm clone', [virtualMachine], {
         to: name,
+        class: storageClass,
         label,
         snapshot,
         start: start === 'yes',
       })
     },
-    async run(row, { groups, name = '', start }, dryRun) {
+    async run(row, { groups, name = '', start, storageClass = '' }, dryRun) {
       const labels = withMembership({}, linesOf(groups))
-      await callApi(cloneVirtualMachine, {
+      const { notes } = await callApi(cloneVirtualMachine, {
         ...sourceOf(row),
         name,
         labels,
+        storageClass,
         start: start === 'yes',
         dryRun,
       })
-      return `${name}: a copy of ${row.meta.name} with new addresses and a new cloud-init identity`
+      const outcome = `${name}: a copy of ${row.meta.name} with new addresses and a new cloud-init identity`
+      return [outcome, ...notes].join('; ')
     },
   }
 }

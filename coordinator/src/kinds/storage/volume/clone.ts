@@ -35,6 +35,13 @@ import {
   type ResourceOrigin,
 } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
+import { isUnconstrained } from '../../common/rules.ts'
+import {
+  copiedVolumeSpec,
+  protectionOf,
+  requiresEncryption,
+  type VolumeSource,
+} from '../../copies/index.ts'
 import {
   alwaysReplicates,
   freeDrbdNodeId,
@@ -73,13 +80,12 @@ export function decideRestoreSnapshot(
   const { sizeBytes: least } = snapshot.status
   const source = findVolume(state, snapshot.spec.volume)
   const sizeBytes = atLeast(least, command.sizeBytes, `snapshot "${command.snapshot}"`, 'a volume')
-  const base = copiedSpec(state, source.spec, command)
+  const { notes, spec: base } = copiedSpec(state, source, command, command.snapshot)
   const protection = command.deletionProtection && { deletionProtection: true }
-  const spec = { ...base, ...protection, sizeBytes, sourceSnapshot: command.snapshot }
+  const spec = { ...base, ...protection, sizeBytes }
   const draft = createDraft(state, stamp)
   const { tenant = '' } = originOf(command, source)
-  if (isRepeatedCreate('volume', state.volumes.get(name), spec, tenant))
-    return draft.decision({ name })
+  if (isRepeatedCopy(state.volumes.get(name), spec, tenant)) return draft.decision({ name })
   if (snapshot.status.phase !== 'Ready')
     refusePrecondition(
       `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
@@ -90,7 +96,7 @@ export function decideRestoreSnapshot(
   makeOf(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
   const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
-  return draft.decision({ name, operation })
+  return draft.decision({ name, operation, notes })
 }
 
 /** The copies to restore from. Those on offline or cordoned nodes are used only if necessary. */
@@ -116,9 +122,10 @@ export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVol
   const snapshot = cloneSnapshotName(volume.meta.uid, existing?.meta.uid ?? stamp.uid)
   const { sizeBytes: least } = volume.spec
   const sizeBytes = atLeast(least, command.sizeBytes, `volume "${command.volume}"`, 'a copy')
-  const spec = { ...copiedSpec(state, volume.spec, command), sizeBytes, sourceSnapshot: snapshot }
+  const { notes, spec: base } = copiedSpec(state, volume, command, snapshot)
+  const spec = { ...base, sizeBytes }
   const { tenant = '' } = originOf(command, volume)
-  if (isRepeatedCreate('volume', existing, spec, tenant)) return draft.decision({ name })
+  if (isRepeatedCopy(existing, spec, tenant)) return draft.decision({ name })
   if (state.snapshots.has(snapshot))
     throw new KeelsonError('ABORTED', `snapshot "${snapshot}" exists; try again`)
   const sources = snapshotSourceReplicas(state, volume)
@@ -128,7 +135,7 @@ export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVol
   makeOf(draft, sources, { meta, spec }, least + sizeBytes)
   const message = `copying ${command.volume} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
-  return draft.decision({ name, operation })
+  return draft.decision({ name, operation, notes })
 }
 
 /** Like a clone, from a hidden snapshot that the caller has started. The clone deletes it. */
@@ -139,13 +146,13 @@ export function decideCloneFromHidden(
   const { labels, stamp, volume: name } = command
   const snapshot = state.snapshots.get(command.snapshot)!
   const source = findVolume(state, snapshot.spec.volume)
-  const spec = { ...copiedSpec(state, source.spec, command), sourceSnapshot: command.snapshot }
+  const { notes, spec } = copiedSpec(state, source, command, command.snapshot)
   const meta = newMeta(name, labels, stamp, originOf(command, source))
   const draft = createDraft(state, stamp)
   makeOf(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
   const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
   const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
-  return draft.decision({ name, operation })
+  return draft.decision({ name, operation, notes })
 }
 
 /** Reports of the new volume and of the snapshot carry it on. */
@@ -280,13 +287,13 @@ function makeOf(
   { isCountImplied = false, spare = [] }: Fallbacks = {},
 ): void {
   const { state } = draft
-  const needsEncryption = state.classes.get(spec.storageClass)?.spec.encrypted
+  const needsEncryption = requiresEncryption(state, spec)
   const isAllowed = ({ node, pool }: PoolLocation): boolean =>
     !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
   const used = sources.filter(isAllowed).slice(0, spec.replicas)
   if (needsEncryption && used.length === 0)
     refusePrecondition(
-      `class "${spec.storageClass}" requires encryption, but the source is in an unencrypted pool`,
+      `${spec.encrypted ? 'the copy' : `class "${spec.storageClass}"`} requires encryption, but the source is in an unencrypted pool`,
       'a copy starts in the pool of its source; move the source to an encrypted pool first',
     )
   for (const source of used) requirePoolCapacity(state, source, neededBytes)
@@ -332,23 +339,34 @@ function requireReplication(state: StateView, node: string, name: string): void 
   )
 }
 
-/**
- * The spec of a volume created from another. The node list is kept only if the replica count does
- * not grow.
- */
+/** The spec of a volume that starts from a snapshot of another, and the protection that it lacks. */
 function copiedSpec(
   state: StateView,
-  { deletionProtection: _protection, image: _, ...spec }: Volume['spec'],
-  {
-    replicas: asked = 0,
-    storageClass: name = '',
-  }: Pick<CommandOf<'CloneVolume'>, 'replicas' | 'storageClass'>,
-): Volume['spec'] {
-  const copied =
-    name === ''
-      ? { ...spec, replicas: asked || spec.replicas }
-      : completeVolumeSpec(state, { ...spec, storageClass: name, replicas: asked, pool: '' })
-  return copied.replicas > spec.replicas ? { ...copied, nodes: [] } : copied
+  source: Volume,
+  { replicas = 0, storageClass = '' }: Pick<CommandOf<'CloneVolume'>, 'replicas' | 'storageClass'>,
+  snapshot: string,
+): { readonly spec: Volume['spec']; readonly notes: readonly string[] } {
+  const wanted: VolumeSource = {
+    spec:
+      storageClass === ''
+        ? { ...source.spec, replicas: replicas || source.spec.replicas }
+        : completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' }),
+    protection: protectionOf(state, source),
+    // The CSI driver always names a class.
+    isClassChosen: storageClass !== '' && storageClass !== source.spec.storageClass,
+  }
+  const notes = new Set<string>()
+  const { rules, ...spec } = copiedVolumeSpec(state, 'clone', wanted, notes, snapshot)
+  return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
+}
+
+/** Compares only what a request decides, because the source can change before a retry. */
+function isRepeatedCopy(
+  existing: Volume | undefined,
+  { encrypted: _encrypted, nodes: _nodes, rules: _rules, ...requested }: Volume['spec'],
+  tenant: string,
+): boolean {
+  return isRepeatedCreate<object>('volume', existing, { ...existing?.spec, ...requested }, tenant)
 }
 
 /** Whose a copy is. */
