@@ -110,11 +110,14 @@ async function stepsFor(
       },
     )
   const name = poolKind.id(pool)
+  const isEncrypted = pool.spec?.encryption !== undefined
+  const fallback =
+    '; those that do not require encryption go to plain pools if no encrypted one fits'
   return [
-    `move ${steps.length} volumes out of pool ${name}`,
+    `move ${steps.length} volumes out of pool ${name}${isEncrypted && steps[0] ? fallback : ''}`,
     `delete the pool`,
     ...exchange,
-    `recreate pool ${name} with the new disk`,
+    `recreate pool ${name} with the new disk${isEncrypted ? ', encrypted with a new key' : ''}`,
   ]
 }
 

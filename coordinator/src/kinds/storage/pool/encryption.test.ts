@@ -57,7 +57,7 @@ it.each([{ allowUnencrypted: true }, { spec: { ...SPEC, encryption: TPM } }])(
       'pool delete vault --node n1',
       'report n1',
     ]
-    await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+    await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
     const plain = { name: 'vault', labels: {}, spec: SPEC }
     expect(() => world.run('CreatePool', 'plain', plain)).toThrow('replaces an encrypted pool')
     world.run('CreatePool', 'again', { ...plain, ...consent })
@@ -65,3 +65,33 @@ it.each([{ allowUnencrypted: true }, { spec: { ...SPEC, encryption: TPM } }])(
     expect(world.state.hostKeys.get('n1')!.replacedPools).toEqual([])
   },
 )
+
+it.each([
+  ['3GiB', 'n2/vault', false],
+  ['512MiB', 'n2/plain', true],
+])('with %s of encrypted space, moves an encrypted replica to %s', async (size, target, warns) => {
+  const world = createWorld()
+  const nodes = ['n1', 'n2', 'n3'].flatMap((node) => [
+    `node ${node} --capabilities drbd,luks`,
+    `drbd ${node} 9`,
+    `disks ${node} sdb=FREE`,
+  ])
+  const encrypted = '--path vault --disks /dev/sdb --unlock tpm'
+  const lines = [
+    ...nodes,
+    `pool n1 vault LVM 100GiB ${encrypted}`,
+    `pool n3 vault LVM 100GiB ${encrypted}`,
+    'volume create data --replicas 2 --no-tie-breaker',
+    'report n1',
+    'report n3',
+    `pool n2 vault LVM ${size} ${encrypted}`,
+    'pool n2 plain LVM 100GiB',
+    'volume move data --from n1',
+  ]
+  const output = await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+  const { node, pool } = world.state.volumes.get('data')!.status.replicas.at(-1)!
+  expect([`${node}/${pool}`, output.includes('ReplicaNotEncrypted')], output).toEqual([
+    target,
+    warns,
+  ])
+})

@@ -29,6 +29,7 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { describeReplicaLocations, withNewDataReplica } from './allocation.ts'
 import { vmRequiringLocalReplica } from './busy.ts'
+import { warnOfLostEncryption } from './encryption.ts'
 import { requireCurrentReplica } from './membership.ts'
 import { moveSnapshots } from './move-start.ts'
 import { placeAddedReplica } from './move-target.ts'
@@ -106,6 +107,7 @@ export function addReplica(
   putWanted(draft, next, Math.max(volume.spec.replicas, copies.length + 1))
   preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
   const nodes = dataReplicas(next).map(({ node }) => node)
+  warnOfLostEncryption(draft, volume, place)
   const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
   return { operation, report: recordPlacementWarnings(draft, `volume/${name}`, report, warnings) }
 }

@@ -27,6 +27,7 @@ import {
   withNewDataReplica,
 } from './allocation.ts'
 import { attachedUser } from './busy.ts'
+import { warnOfLostEncryption } from './encryption.ts'
 import { requireCurrentReplica } from './membership.ts'
 import { findMovableReplica } from './move-source.ts'
 import {
@@ -134,6 +135,7 @@ export function beginMove(
   const nodes = replicas.filter((one) => isDiskful(one) && one !== leaving).map(({ node }) => node)
   const demand = demandOfVolume(allowed)
   const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, nodes) : []
+  warnOfLostEncryption(draft, volume, place)
   return { operation, report: recordPlacementWarnings(draft, subject, report, warnings) }
 }
 

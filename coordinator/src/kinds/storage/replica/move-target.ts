@@ -21,6 +21,7 @@ import type { CommandOf } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { notPlaceable, refuseInvalid } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
+import { isEncryptedAtRest } from './encryption.ts'
 import { withStatus } from './volume-record.ts'
 
 /** What is asked for. */
@@ -122,6 +123,12 @@ function placeCopy(
   leaving: Replica | undefined,
   target: Target,
 ): ReplicaPlacement {
+  // Only a preference, so that a failing disk can still be evacuated.
+  if (isEncryptedAtRest(state, volume)) {
+    const spec = { ...volume.spec, encrypted: true }
+    const { places, report } = findPlace(state, { ...volume, spec }, leaving, target)
+    if (places[0]) return { place: places[0], report }
+  }
   const { places, report } = findPlace(state, volume, leaving, target)
   const place = places[0]
   if (place === undefined) throw notPlaceable(report)
