@@ -187,6 +187,7 @@ function standingRules(
     ...poolSelectionRules(view, wanted),
     ...nodeRules(view, rules.tolerations).map(about),
     ...poolConditionRules(view, policy),
+    ...(policy.maxWearPercent > 0 ? [wearRule(view, policy)] : []),
     ...(isReplicated ? [replicationRule(view, wanted)] : []).map(about),
     ...labelRules(view, wanted, policy).map(about),
   ]
@@ -231,6 +232,18 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
     })
   }
   return found
+}
+
+/** A pool whose wear is unknown passes. */
+function wearRule({ pools }: FleetView, { maxWearPercent }: EffectivePolicy): Rule {
+  return {
+    name: 'pool-wear',
+    check(row) {
+      const { wearPercent = 0 } = pools[row]!.pool.status
+      if (wearPercent <= maxWearPercent) return null
+      return `a disk has used ${wearPercent} % of its endurance, maxWearPercent is ${maxWearPercent}`
+    },
+  }
 }
 
 function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule[] {

@@ -91,16 +91,6 @@ describe('placement policy', () => {
     expect(asked).toEqual(['topology.kubernetes.io/rack', '', 'example.org/row'])
   })
 
-  it('set: accepts maxWearPercent and warns that it has no effect', async () => {
-    cluster.services = {
-      placement: { setPolicy: async ({ policy }) => SetPolicyResponse.fromPartial({ policy }) },
-    }
-    await writeFile(file, 'maxWearPercent: 80')
-    const { code, stderr } = await cluster.run(`placement policy set --file ${file}`)
-    expect(stderr).toContain('maxWearPercent has no effect')
-    expect(code).toBe(0)
-  })
-
   it('show and history: without a policy they say what holds instead', async () => {
     cluster.services = {
       placement: {

@@ -70,7 +70,7 @@ function describePolicy(to: Description, policy: PlacementPolicy): void {
     ['CPU over-commit', percent(policy.cpuOvercommitPercent)],
     ['Data kept free', percent(policy.minFreeDataPercent)],
     ['Metadata kept free', percent(policy.minFreeMetadataPercent)],
-    ['Maximum wear', policy.maxWearPercent ? `${policy.maxWearPercent} % (has no effect)` : ''],
+    ['Maximum wear', policy.maxWearPercent ? `${policy.maxWearPercent} %` : ''],
     ['Missing labels', MISSING_LABELS[policy.missingLabelAction] ?? ''],
   ])
   to.section('Guarantees:', (inner) =>

@@ -35,10 +35,6 @@ export const set = defineVerb({
   ],
   async run({ flags, session }) {
     const policy = await readPolicy(flags.file)
-    if (policy.maxWearPercent)
-      session.progress.warn(
-        'maxWearPercent has no effect; a nearly worn-out disk becomes FAILING and gets no new replicas',
-      )
     const client = await session.client()
     const response = await client.call(PlacementServiceService.setPolicy, {
       policy,
