@@ -62,6 +62,14 @@ export interface VmRecord extends VirtualMachine {
    * Missing: in addition, its own node no longer has it.
    */
   readonly recovery?: 'Unconfirmed' | 'Missing'
+  /** The fields of the spec that got a default when the VM was created. */
+  readonly defaulted?: readonly string[]
+  /** The grace period of a requested stop or restart, and the run of the guest that it ends. */
+  readonly stopGrace?: {
+    readonly seconds: number
+    readonly starts: number
+    readonly startedAt: number
+  }
   /** Where the guest finds its devices, as its node last reported. */
   readonly deviceAddresses?: Omit<VmLayout, 'machineType'>
   /** What its running guest is tied to. It differs from the reservation until the next start. */

@@ -1,7 +1,9 @@
 /** `keelson vm create`: create a VM and its volumes. */
+
 import {
   type BatchCreateVirtualMachineResult,
   BatchCreateVirtualMachinesResponse,
+  type CloudInit,
   type ComputeDemand,
   type CreateVirtualMachineRequest,
   CreateVirtualMachineResponse,
@@ -11,7 +13,8 @@ import {
   VirtualMachineSpec,
 } from '@keelson/shared/api'
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
-import { checkScopedName } from '@keelson/shared/model'
+import { checkScopedName, scopeOf } from '@keelson/shared/model'
+import { readVmDefaults } from '../../client/index.ts'
 import { listJson, listView, rowView } from '../../resource/index.ts'
 import {
   argument,
@@ -19,6 +22,7 @@ import {
   defineVerb,
   labels,
   mutationFlags,
+  negatable,
   type Session,
   text,
   texts,
@@ -26,6 +30,7 @@ import {
   wholeNumber,
 } from '../../verb/index.ts'
 import { cloudInitFlags, cloudInitOf } from '../cloud-init/index.ts'
+import { importIfMissing } from '../image/catalog.ts'
 import { disksWithImage, hasImage, imageDiskFlags } from '../image/from-image.ts'
 import { placementView } from '../volume/index.ts'
 import {
@@ -55,7 +60,7 @@ const FIRMWARE = {
   uefi: Firmware.FIRMWARE_UEFI,
   'uefi-secure-boot': Firmware.FIRMWARE_UEFI_SECURE_BOOT,
 } as const
-/** Defaults for a VM created from an image. */
+/** The size of a VM from an image, for coordinators up to 0.4.0, which have no defaults. */
 const USUAL = { cpu: 2, memory: 2n ** 31n }
 
 /** `vm create`. */
@@ -65,8 +70,8 @@ export const create = defineVerb({
   description:
     'The VM and its new volumes are placed together: if any part does not fit, nothing is ' +
     'created. Repeating the command with the same parameters is safe. --file takes a spec in ' +
-    'the format of vm show -o yaml, and flags add to it. With --image, the default size is ' +
-    `${USUAL.cpu} vCPUs and 2GiB.`,
+    'the format of vm show -o yaml, and flags add to it. Omitted values come from ' +
+    'cluster vm-defaults show.',
   args: { name: argument('name of the VM') },
   flags: {
     ...computeFlags,
@@ -85,7 +90,10 @@ export const create = defineVerb({
     ...imageDiskFlags,
     volume: diskFlags.volume,
     network,
+    defaultNetwork: negatable('do not attach the default network'),
     ...cloudInitFlags,
+    savedKeys: negatable("do not authorize the owner's saved SSH keys"),
+    loginUser: text('name', 'account of the image that vm ssh logs in to'),
     locality,
     node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
     ...ruleFlags,
@@ -101,6 +109,7 @@ export const create = defineVerb({
     ...mutationFlags,
   },
   examples: [
+    'vm create web --image debian-13',
     'vm create web --image debian-13 --ssh-key ~/.ssh/id_ed25519.pub --network lan',
     'vm create web --cpu 4 --memory 16GiB --disk 100GiB,replicas=2',
     'vm create db --cpu 8 --memory 64GiB --dedicated --hugepages 1GiB --numa single --volume data',
@@ -114,12 +123,18 @@ export const create = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const spec = await specOf(session, flags)
+    for (const { source } of flags.dryRun ? [] : spec.disks) {
+      const image = source?.$case === 'newVolume' && source.value.spec?.image
+      if (image) await importIfMissing(session, image, flags.tenant ?? scopeOf(name))
+    }
     const request = (vm: string): CreateVirtualMachineRequest => ({
       name: vm,
       spec,
       dryRun: flags.dryRun,
       tenant: flags.tenant ?? '',
       labels: { ...flags.label },
+      noDefaultNetwork: !flags.defaultNetwork || undefined,
+      noSavedKeys: !flags.savedKeys || undefined,
     })
     if (flags.count !== undefined) {
       const names = Array.from({ length: flags.count }, (_, index) => `${name}-${index + 1}`)
@@ -137,8 +152,18 @@ export const create = defineVerb({
         placementView(`vm/${name}`, { json, report, created: response.virtualMachine }),
       )
     await session.print(rowView(vmKind, response.virtualMachine, json))
+    const hint = loginHint(name, response.virtualMachine?.spec)
+    if (hint) session.progress.note(hint)
   },
 })
+
+function loginHint(name: string, spec: VirtualMachineSpec | undefined): string | undefined {
+  if (!spec?.cloudInit?.loginUser) return undefined
+  if (spec.cloudInit.sshKeys.length === 0 && spec.cloudInit.userData === '')
+    return 'Warning: the VM has no SSH key. Save one with "keelson ssh-key create", then recreate the VM.'
+  if (spec.interfaces.length === 0) return 'Warning: the VM has no network, so SSH cannot reach it.'
+  return `To log in: keelson vm ssh ${name}`
+}
 
 interface SpecValues extends ComputeValues, RuleValues {
   readonly disk: readonly NewDiskRequest[]
@@ -154,6 +179,7 @@ interface SpecValues extends ComputeValues, RuleValues {
   readonly userData: string | undefined
   readonly locality: 'required' | 'preferred' | 'ignored' | undefined
   readonly halted: boolean
+  readonly loginUser: string | undefined
   readonly file: string | undefined
 }
 
@@ -164,24 +190,27 @@ async function specOf(session: Session, flags: SpecValues): Promise<VirtualMachi
       ? VirtualMachineSpec.fromPartial({})
       : (await readSpec(directory, flags.file)).spec
   const { interfaces } = base
-  const made = disksOf(await disksWithImage(session, flags), flags.volume, base.disks.length)
-  const disks = [...base.disks, ...made]
-  const isFromImage = hasImage({ disks })
-  const cloudInit = await cloudInitOf(directory, flags, base.cloudInit)
+  const isFromImage =
+    flags.image !== undefined || hasImage(base) || flags.disk.some(({ spec }) => spec.image)
+  const given = await cloudInitOf(directory, flags, base.cloudInit)
+  const hasDefaults =
+    isFromImage && (await readVmDefaults(await session.client())).defaults !== undefined
+  const newDisks = await disksWithImage(session, flags, hasDefaults)
+  const disks = [...base.disks, ...disksOf(newDisks, flags.volume, base.disks.length)]
+  // A new system gets its host name and addresses from cloud-init, even without keys.
+  const cloudInit: CloudInit | undefined =
+    given ?? (isFromImage || flags.loginUser ? { sshKeys: [], userData: '' } : undefined)
+  const sized = isFromImage && !hasDefaults ? withSize(flags, base.compute) : flags
   return {
     ...base,
     runPolicy: flags.halted ? RunPolicy.RUN_POLICY_HALTED : base.runPolicy,
-    compute: withHardware(
-      computeOf(isFromImage ? withSize(flags, base.compute) : flags, base.compute),
-      flags,
-    ),
+    compute: withHardware(computeOf(sized, base.compute, hasDefaults), flags),
     rules: rulesOf(flags, base.rules),
     priority: flags.priority ?? base.priority,
     disks,
     interfaces: [...interfaces, ...interfacesOf(flags.network, interfaces)],
     volumeLocality: flags.locality ? localityOf(flags.locality) : base.volumeLocality,
-    // A system that is new learns its name and its addresses in any case.
-    cloudInit: cloudInit ?? (isFromImage ? { sshKeys: [], userData: '' } : undefined),
+    cloudInit: cloudInit && { ...cloudInit, loginUser: flags.loginUser ?? cloudInit.loginUser },
   }
 }
 

@@ -12,6 +12,7 @@ const TOGETHER_MS = 250
 /** Kinds that are called otherwise in subjects of events. */
 const WORDS: Readonly<Partial<Record<RecordKind, string>>> = {
   virtualMachine: 'vm',
+  sshKey: 'ssh-key',
   dataBackup: 'backup',
   dataBackupTarget: 'backup-target',
 }

@@ -1,4 +1,5 @@
 /** Updates the spec of a VM, and refreshes its phase and conditions. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabels,
@@ -27,6 +28,7 @@ import { isOnNode, needsPlacement, vmPhase } from './phase.ts'
 import { placeExistingVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
 import { withPower } from './power.ts'
 import { heldAfterResize, reservationWithGuest } from './reservation.ts'
+import { setStopGrace } from './stop-grace.ts'
 import { refuseUnsupported } from './unsupported.ts'
 import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
 
@@ -58,6 +60,7 @@ export function decideUpdateVirtualMachine(
       )
   }
   const draft = createDraft(state, stamp)
+  const graced = setStopGrace(draft, before, command.graceSeconds, command.runPolicy === 'Halted')
   const changed = !sameData(spec, before.spec)
   const isElsewhere = !sameData(kubernetes, before.meta.kubernetes)
   if (!changed && !isElsewhere && sameData(labels, before.meta.labels))
@@ -65,7 +68,7 @@ export function decideUpdateVirtualMachine(
   const generation = before.meta.generation + (changed ? 1 : 0)
   const { kubernetes: _, ...meta } = before.meta
   const vm: VirtualMachine = {
-    ...before,
+    ...graced,
     meta: { ...meta, labels, generation, ...(kubernetes && { kubernetes }) },
     spec,
     status: {
