@@ -9,6 +9,8 @@ import { PATIENT, type StorageCluster, startStorageCluster } from './storage-clu
 
 const WRITER = 'n1'
 const VICTIM = 'n4'
+/** Three faster writers would leave the emulated nodes no CPU time for the moves. */
+const WRITE_PAUSE_SECONDS = 2
 const SURVIVORS = ['n1', 'n2', 'n3']
 /** One power cut hits three moves. Each volume is named after the victim's part in its move. */
 const MOVES = [
@@ -46,11 +48,11 @@ it('keeps every write when the source, the target or a third replica loses power
   const { cluster, keelson, lab } = storage
   const writer = lab.host(WRITER)
   await keelson(
-    'cluster settings set replication.heal-after=1m replication.resyncs-per-node=8 node.offline-after=30s',
+    'cluster settings set replication.heal-after=1m replication.resyncs-per-node=8 node.offline-after=45s',
   )
   // At this rate a copy takes two minutes, so the power fails in the middle of it.
   await keelson(`class create slow --replicas 3 ${PATIENT} --drbd-option disk.c-max-rate=250k`)
-  const journals = MOVES.map(({ volume }) => createJournal(volume, false))
+  const journals = MOVES.map(({ volume }) => createJournal(volume, false, WRITE_PAUSE_SECONDS))
   for (const { to, volume } of MOVES) {
     await keelson(`node cordon ${to}`)
     await keelson(`volume create ${volume} --size 32MiB --class slow`)
@@ -62,8 +64,11 @@ it('keeps every write when the source, the target or a third replica loses power
   }
   for (const journal of journals) await journal.start(writer)
 
-  for (const { from, to, volume } of MOVES)
-    await keelson(`volume move ${volume} --from ${from} --to ${to} --no-wait`)
+  await Promise.all(
+    MOVES.map(({ from, to, volume }) =>
+      keelson(`volume move ${volume} --from ${from} --to ${to} --no-wait`),
+    ),
+  )
   for (const { to, volume } of MOVES)
     await lab.host(to).waitFor(`drbdsetup status ${volume} | grep replication:SyncTarget`)
   for (const { to, volume } of MOVES)

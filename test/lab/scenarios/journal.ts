@@ -7,11 +7,11 @@ import { openShells } from '../drbd/shells.ts'
 import type { LabHost } from '../index.ts'
 
 /** Record n is at offset 512 n. The writer ends at its first I/O error. */
-const WRITER = `use Fcntl; $| = 1; my ($path, $n) = @ARGV;
+const WRITER = `use Fcntl; $| = 1; my ($path, $n, $pause) = @ARGV;
   sysopen(my $file, $path, O_WRONLY | O_SYNC) or die;
   while (sysseek($file, 512 * $n, 0) && syswrite($file, sprintf("\\nrecord %08d\\n", $n))) {
     print $n++, "\\n";
-    select(undef, undef, undef, 0.25);
+    select(undef, undef, undef, $pause);
   }`
 
 /** A new writer skips this many numbers, which its predecessor may have used unreported. */
@@ -33,7 +33,7 @@ export interface Journal {
 }
 
 /** With `isMounted` the records are in a file; the volume must have a file system. */
-export function createJournal(volume: string, isMounted: boolean): Journal {
+export function createJournal(volume: string, isMounted: boolean, pauseSeconds = 0.25): Journal {
   const acknowledged: number[] = []
   const closers = new Map<string, () => void>()
   const device = (name: string) => `/run/keelson/volumes/${name}`
@@ -56,7 +56,8 @@ export function createJournal(volume: string, isMounted: boolean): Journal {
         acknowledged.push(...lines.map(Number))
       }
       const first = Math.max(0, ...acknowledged) + GAP
-      await shells.follow(`perl -e '${WRITER}' ${pathOf(volume)} ${first}`, onData, () => undefined)
+      const command = `perl -e '${WRITER}' ${pathOf(volume)} ${first} ${pauseSeconds}`
+      await shells.follow(command, onData, () => undefined)
       await journal.progress()
     },
     async stop(host) {

@@ -106,7 +106,8 @@ async function reconcile(pair: ReplicaPair, node: 0 | 1, signal: AbortSignal): P
   const { driver, name } = pair.h.hosts[node]
   while (!signal.aborted) {
     await driver.ensureResource(pair.wanted[node]).catch(async (error) => {
-      process.stderr.write(`${name}: ${pair.wanted[node].name}: ${error}\n`)
+      const lines = [error, ...(error.details ?? [])]
+      process.stderr.write(`${name}: ${pair.wanted[node].name}: ${lines.join('\n  ')}\n`)
       await delay(1_000)
     })
     await delay(25)
