@@ -110,7 +110,7 @@ describe('a leader whose own thread is held up', () => {
   it('keeps its lease by another thread', async () => {
     const client = await connect()
     const thread = { endpoints: [etcd.endpoint], prefix: client.prefix }
-    // Its own renewals never get through, and the other thread has time to start.
+    // Its own renewals never get through.
     const mute: EtcdClient = {
       ...client,
       follow() {
@@ -118,10 +118,15 @@ describe('a leader whose own thread is held up', () => {
       },
     }
     const { signal } = new AbortController()
-    const leaseMs = 6_000
-    const leading = await campaign(mute, { ...parts, name: 'busy', etcd: thread, leaseMs }, signal)
-    await new Promise((resolve) => setTimeout(resolve, leaseMs + 1_000))
-    expect([leading.isHeld(), await findLeader(client)]).toEqual([true, 'busy'])
+    const leaseMs = 600_000
+    let skippedMs = 0
+    const clock = { ...systemClock, now: () => systemClock.now() + skippedMs }
+    const options = { ...parts, clock, name: 'busy', etcd: thread, leaseMs }
+    const leading = await campaign(mute, options, signal)
+    // The grant has expired by this clock, so only a renewal that etcd confirmed can count.
+    skippedMs = leaseMs + 1_000
+    await expect.poll(leading.isHeld).toBe(true)
+    expect(await findLeader(client)).toBe('busy')
     await leading.resign()
   })
 
@@ -131,6 +136,9 @@ describe('a leader whose own thread is held up', () => {
     const thread = startLeaseThread({ etcd: { endpoints: [etcd.endpoint] }, lease, leaseMs: 400 })
     const beats = setInterval(thread.beat, 50)
     await expect.poll(thread.ageMs).toBeLessThan(60_000)
+    // Renewals continue for longer than the thread would wait without a beat.
+    const since = performance.now()
+    await expect.poll(() => performance.now() - thread.ageMs()).toBeGreaterThan(since + 1_500)
     clearInterval(beats)
     await expect.poll(thread.ageMs).toBeGreaterThan(2_000)
     await thread.stop()
