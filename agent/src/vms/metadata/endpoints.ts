@@ -46,6 +46,11 @@ export interface MetadataEndpoints {
 
 const TIMEOUT_MS = 15_000
 const NAMESPACES = '/run/netns'
+/** A namespace inherits forwarding from the host. Guests could then bypass their ACLs. */
+export const DISABLE_ROUTING = `cd /proc/sys/net
+for file in ipv4/ip_forward ipv?/conf/*/forwarding ipv6/conf/*/accept_ra; do
+  if [ -e "$file" ]; then echo 0 >"$file"; fi
+done`
 
 const digest = (text: string, length: number) =>
   createHash('sha256').update(text).digest('hex').slice(0, length)
@@ -96,6 +101,7 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
       const name = nameOf(network)
       const link = linkOf(name)
       if (!(await list(signal)).includes(name)) await run(signal, 'ip', 'netns', 'add', name)
+      await run(signal, 'ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
       const links = await run(signal, 'ip', '-n', name, '-o', 'link', 'show')
       if (!links.includes('eth0@')) await connect(name, signal)
       const mac = metadataMacAddress(key)

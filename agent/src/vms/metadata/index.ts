@@ -8,6 +8,8 @@ import { isSea } from 'node:sea'
 import type { DriverModule } from '../../reconcile/index.ts'
 import { createMetadataDriver } from './driver.ts'
 
+export { DISABLE_ROUTING } from './endpoints.ts'
+
 /** Reads the items of other drivers, and reports none. */
 export const metadataModule: DriverModule = {
   real: ({ networksDirectory, node, runner, sysroot }) => {

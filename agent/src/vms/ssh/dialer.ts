@@ -2,6 +2,7 @@
  * Connects to the SSH port of a guest. Tenants' addresses overlap, so each network gets a network
  * namespace on its relay port, which exists only while it has connections.
  */
+
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
@@ -13,6 +14,7 @@ import { type CommandRunner, connectInNamespace } from '@keelson/shared/exec'
 import type { SshTarget } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { sshRelayPort } from '../../networks/ovn/index.ts'
+import { DISABLE_ROUTING } from '../metadata/index.ts'
 
 /** Dependencies of the dialer. */
 export interface SshDialerDeps {
@@ -35,11 +37,6 @@ export type DialSsh = (
 
 const SSH_PORT = 22
 const TIMEOUT_MS = 30_000
-/** A namespace inherits forwarding from the host. Guests could then bypass security groups. */
-const DISABLE_ROUTING = `cd /proc/sys/net
-for file in ipv4/ip_forward ipv?/conf/*/forwarding ipv6/conf/*/accept_ra; do
-  if [ -e "$file" ]; then echo 0 >"$file"; fi
-done`
 
 /** The dependencies on a real node. */
 export function sshDialerDepsOf(

@@ -35,13 +35,17 @@ export const catalog = defineVerb({
     }),
 })
 
-/** Imports a catalog image unless the owner can use an image of that name, and waits for it. */
+/**
+ * Imports a catalog image unless the owner can use an image of that name, and waits for it. Returns
+ * whether it was missing.
+ */
 export async function importIfMissing(
   session: Session,
   name: string,
   tenant: string,
-): Promise<void> {
-  if (!findCatalogImage(name)) return
+  dryRun: boolean,
+): Promise<boolean> {
+  if (!findCatalogImage(name)) return false
   const client = await session.client()
   let image = await getImage(session, name, tenant).catch((error: unknown) => {
     if (isCode(error, 'NOT_FOUND') || KeelsonError.from(error).reason === 'ambiguous')
@@ -56,7 +60,8 @@ export async function importIfMissing(
   )
     image = undefined
   if (image && (!image.spec?.catalog || image.status?.phase === ImagePhase.IMAGE_PHASE_READY))
-    return
+    return false
+  if (dryRun) return true
   if (image?.status?.phase !== ImagePhase.IMAGE_PHASE_PENDING) {
     session.progress.note(`Importing ${name} from the image catalog.`)
     const spec = image?.spec ?? { catalog: name }
@@ -68,4 +73,5 @@ export async function importIfMissing(
     image = (await client.call(ImageServiceService.createImage, request)).image
   }
   await waitForImage(session, requireResponseField(image, `image "${name}"`), 'ready')
+  return true
 }

@@ -15,7 +15,7 @@ import {
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
 import { checkScopedName, scopeOf } from '@keelson/shared/model'
 import { readVmDefaults } from '../../client/index.ts'
-import { listJson, listView, rowView } from '../../resource/index.ts'
+import { listJson, listView, outcomeView, rowView } from '../../resource/index.ts'
 import {
   argument,
   choice,
@@ -123,9 +123,13 @@ export const create = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const spec = await specOf(session, flags)
-    for (const { source } of flags.dryRun ? [] : spec.disks) {
+    for (const { source } of spec.disks) {
       const image = source?.$case === 'newVolume' && source.value.spec?.image
-      if (image) await importIfMissing(session, image, flags.tenant ?? scopeOf(name))
+      const owner = flags.tenant ?? scopeOf(name)
+      if (image && (await importIfMissing(session, image, owner, flags.dryRun)) && flags.dryRun) {
+        const outcome = 'would be imported first; the VM can be checked only after that'
+        return session.print(outcomeView(`image/${image}`, outcome, { missingImage: image }))
+      }
     }
     const request = (vm: string): CreateVirtualMachineRequest => ({
       name: vm,

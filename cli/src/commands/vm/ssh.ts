@@ -42,10 +42,13 @@ export const ssh = defineVerb({
     const response = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })
     const { meta, spec } = requireResponseField(response.virtualMachine, `VM "${name}"`)
     const user = at > 0 ? args.name.slice(0, at) : spec?.cloudInit?.loginUser
+    // ssh keeps the first value of an option, so omit those that the user passes.
+    const passes = (pattern: RegExp): boolean =>
+      leadingOptions(args.command).some((option) => pattern.test(option))
     const options = [
       `-oProxyCommand=${proxyCommand(session, name)}`,
-      '-oStrictHostKeyChecking=accept-new',
-      ...(user ? ['-l', user] : []),
+      ...(passes(/^-oStrictHostKeyChecking/i) ? [] : ['-oStrictHostKeyChecking=accept-new']),
+      ...(user && !passes(/^-(l|o[Uu]ser\b)/) ? ['-l', user] : []),
       ...(identity ? ['-i', identity] : []),
     ]
     // Host keys and shared connections are filed under this name, which no other VM ever gets.
@@ -60,6 +63,17 @@ export const ssh = defineVerb({
     session.endWith(exitCode as ExitCode)
   },
 })
+
+/** The options of ssh that take the next word as their value. */
+const TAKES_VALUE = /^-[1246AaCfGgKkMNnqsTtVvXxYy]*[BbcDEeFIiJLlmOoPpQRSWw]$/
+
+/** The ssh options before the remote command, each joined with its value. */
+function leadingOptions(words: readonly string[]): readonly string[] {
+  const [word = '', ...rest] = words
+  if (!word.startsWith('-') || word === '--') return []
+  const option = TAKES_VALUE.test(word) ? word + (rest.shift() ?? '') : word
+  return [option, ...leadingOptions(rest)]
+}
 
 /** This program with the same cluster. The token goes through the environment instead. */
 function proxyCommand({ contextFlags, givenTimeoutMs, terminal }: Session, name: string): string {

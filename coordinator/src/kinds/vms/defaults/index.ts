@@ -129,8 +129,8 @@ function completeDisk(
   return { ...disk, source: { ...source, newVolume: { ...source.newVolume, spec } } }
 }
 
-function choosesStorage({ nodes, pool, replicas, storageClass }: VolumeSpec): boolean {
-  return storageClass !== '' || pool !== '' || replicas > 0 || nodes.length > 0
+function choosesStorage({ nodes, replicas, storageClass }: VolumeSpec): boolean {
+  return storageClass !== '' || replicas > 0 || nodes.length > 0
 }
 
 function completeCloudInit(
