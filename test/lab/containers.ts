@@ -131,7 +131,7 @@ async function runOnWorkstation(
 ): Promise<CommandResult> {
   const child = spawn('ip', ['netns', 'exec', namespace, ...command], {
     cwd: directory,
-    env: { PATH: process.env.PATH, HOME: directory },
+    env: { PATH: process.env.PATH, HOME: directory, NODE_COMPILE_CACHE: join(directory, '.cache') },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   let [stdout, stderr] = ['', '']

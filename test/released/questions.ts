@@ -200,6 +200,8 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   CreateUserToken: { user: 'ada', role: 'ROLE_VIEWER', validForSeconds: '60' },
   DeleteUserToken: ({ CreateUserToken }) => ({ id: CreateUserToken.userToken?.id }),
   ForgetCoordinator: { address: '127.0.0.1:1', dryRun },
+  ShutDownCluster: { force: true, dryRun },
+  StartCluster: { dryRun },
   RotateCa: { dryRun: true },
   RetireCa: { dryRun: true },
   RevokeNodeCertificate: { node: 'missing', dryRun: true },

@@ -15,6 +15,7 @@ import { profile } from './cluster/profile/index.ts'
 import { rebalance } from './cluster/rebalance/index.ts'
 import { recovery, withRecovery } from './cluster/recovery/index.ts'
 import { setting } from './cluster/setting/index.ts'
+import { shutdown } from './cluster/shutdown/index.ts'
 import { tenant } from './cluster/tenant/index.ts'
 import { bridge } from './networks/bridge/index.ts'
 import { loadBalancer } from './networks/load-balancer/index.ts'
@@ -40,6 +41,7 @@ export const KINDS = [
   cluster,
   node,
   fencing,
+  shutdown,
   profile,
   disk,
   pool,

@@ -40,6 +40,8 @@ export interface ClusterInfo {
   readonly kubevirtInstalled?: boolean
   /** The phase of encryption in transit; absent while it is disabled. */
   readonly transitEncryption?: 'Enabling' | 'Enabled' | 'Disabling' | 'Removing'
+  /** When a planned shutdown began; absent while the cluster runs. */
+  readonly shutDownAt?: number
   /** The CPU model of new VMs that name none; absent for "host-model". */
   readonly defaultCpuModel?: string
   /** Cluster settings that differ from their defaults and have no field of their own, by name. */

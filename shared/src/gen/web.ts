@@ -607,6 +607,16 @@ export const forgetCoordinator: Method<{ readonly address?: string; readonly dry
   answer: () => ForgetCoordinatorResponseShape,
 }
 
+export const shutDownCluster: Method<{ readonly force?: boolean; readonly dryRun?: boolean }, ShutDownClusterResponse> = {
+  path: '/keelson.v1.ClusterService/ShutDownCluster',
+  answer: () => ShutDownClusterResponseShape,
+}
+
+export const startCluster: Method<{ readonly withoutNodes?: readonly string[]; readonly dryRun?: boolean }, StartClusterResponse> = {
+  path: '/keelson.v1.ClusterService/StartCluster',
+  answer: () => StartClusterResponseShape,
+}
+
 export const verifyCluster: Method<object, VerifyClusterResponse> = {
   path: '/keelson.v1.ClusterService/VerifyCluster',
   answer: () => VerifyClusterResponseShape,
@@ -1829,6 +1839,14 @@ export interface GetClusterStatusResponse {
 }
 
 export interface ForgetCoordinatorResponse {
+}
+
+export interface ShutDownClusterResponse {
+  readonly vmCount: number
+}
+
+export interface StartClusterResponse {
+  readonly vms: readonly string[]
 }
 
 export interface VerifyClusterResponse {
@@ -4539,6 +4557,7 @@ const ClusterStatusShape: Shape = {
   backups: { maybe: () => BackupSummaryShape },
   missingCoordinators: { maybe: [() => CoordinatorMemberShape] },
   failureTolerance: { maybe: () => FailureToleranceShape },
+  shutdown: { maybe: () => ClusterShutdownShape },
 }
 
 const ControllerStatusShape: Shape = {
@@ -4597,7 +4616,20 @@ const ToleranceGapShape: Shape = {
   count: 0,
 }
 
+const ClusterShutdownShape: Shape = {
+  requestedAt: TIME,
+  pending: [''],
+}
+
 const ForgetCoordinatorResponseShape: Shape = {
+}
+
+const ShutDownClusterResponseShape: Shape = {
+  vmCount: 0,
+}
+
+const StartClusterResponseShape: Shape = {
+  vms: [''],
 }
 
 const VerifyClusterResponseShape: Shape = {

@@ -7,7 +7,7 @@ import { backup } from './backup.ts'
 import { ca } from './ca/index.ts'
 import { coordinator } from './coordinator.ts'
 import { joinToken } from './join-token/index.ts'
-import { recover, upgrade } from './lifecycle/index.ts'
+import { recover, shutdown, start, upgrade } from './lifecycle/index.ts'
 import { oidc } from './oidc.ts'
 import { replication } from './replication/index.ts'
 import { restore } from './restore.ts'
@@ -29,6 +29,8 @@ export const cluster: VerbGroup = {
     verify,
     coordinator,
     upgrade,
+    shutdown,
+    start,
     recover,
     backup,
     restore,

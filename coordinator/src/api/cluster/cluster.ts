@@ -3,7 +3,12 @@ import type { ClusterServiceService } from '@keelson/shared/api'
 import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
-import { backupCoverage, failureTolerance, summarizeCoverage } from '../../kinds/index.ts'
+import {
+  backupCoverage,
+  failureTolerance,
+  shutdownStatus,
+  summarizeCoverage,
+} from '../../kinds/index.ts'
 import {
   checkInvariants,
   countByPhase,
@@ -18,6 +23,7 @@ import { type CertificateApiOptions, certificateHandlers } from './certificates.
 import { changeHandlers } from './changes.ts'
 import { forgetCoordinatorHandlers } from './coordinators.ts'
 import { createReportedFindings } from './reported-findings.ts'
+import { shutdownHandlers } from './shutdown.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
 import { type TokenApiOptions, tokenHandlers } from './tokens.ts'
 import { verifyStore } from './verify.ts'
@@ -51,6 +57,7 @@ export function clusterHandlers(
       const { engine, separateClusters, sizeBytes } = stored
       const plane = locateControlPlane(state, stored)
       const { members, missing: missingCoordinators, running: coordinators } = plane
+      const shutdown = !whole && shutdownStatus(state)
       const tolerance =
         withFailureTolerance && !isRecalled && !whole && failureTolerance(state, plane)
       return {
@@ -70,6 +77,7 @@ export function clusterHandlers(
           coordinators,
           missingCoordinators,
           ...(tolerance && { failureTolerance: tolerance }),
+          ...(shutdown && { shutdown }),
           recordForm: storedSchemaVersions(info).written,
           ...(info?.lastBackupAt !== undefined && { lastBackupAt: info.lastBackupAt }),
           ...(state.table('dataBackupTarget').size > 0 && {
@@ -113,6 +121,7 @@ export function clusterHandlers(
     },
 
     ...forgetCoordinatorHandlers(current),
+    ...shutdownHandlers(current),
     ...backupHandlers(current, clock),
     ...certificateHandlers(options),
     ...tokenHandlers(options),

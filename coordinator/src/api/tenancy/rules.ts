@@ -111,6 +111,8 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   GetClusterStatus: { reach: 'seen', tell: statusForTenants },
   VerifyCluster: 'closed',
   ForgetCoordinator: 'closed',
+  ShutDownCluster: 'closed',
+  StartCluster: 'closed',
   ReportViolations: 'closed',
   BackupCluster: 'closed',
   GetCaBundle: 'open',

@@ -163,3 +163,8 @@ export function checkVersion(
     { details: ['read it again and retry the change'] },
   )
 }
+
+/** Whether the cluster is between a planned shutdown and its start. */
+export function isShutDown(state: StateView): boolean {
+  return state.cluster.get('info')?.shutDownAt !== undefined
+}

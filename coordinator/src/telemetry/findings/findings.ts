@@ -9,7 +9,7 @@ import { backupFindings } from './backups.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import type { FindingGroup } from './finding-group.ts'
 import { invalidRecords } from './invalid-records.ts'
-import { overdueMaintenance } from './maintenance.ts'
+import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
 import { stalledOperationFindings } from './operations.ts'
@@ -42,6 +42,7 @@ export function worstFindingByNode(state: StateView): ReadonlyMap<string, NodeFi
 /** All of them, the most urgent first. */
 export function findingsOf(state: StateView, around: ControlPlaneStatus): readonly Finding[] {
   const troubles = [
+    clusterShutdown(state),
     ...nodeFindings(state),
     ...storageFindings(state),
     ...vmFindings(state),

@@ -1,9 +1,23 @@
-/** Reports nodes that have been in maintenance mode for longer than announced. */
+/** Reports planned work that has not been ended: maintenance mode and a cluster shutdown. */
 import type { Node } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'
 
 const inMaintenance = createSelection(({ status }: Node) => status.maintenanceUntil !== undefined)
+
+/** A cluster that waits for `cluster start`. */
+export function clusterShutdown(state: StateView): FindingGroup {
+  const since = state.cluster.get('info')?.shutDownAt
+  return {
+    reason: 'ClusterShutDown',
+    urgency: 'Now',
+    one: 'The cluster is shut down',
+    many: '',
+    command: 'keelson cluster start',
+    effect: () => 'no VM starts, and fencing and replica rebuilds are suspended',
+    cases: since === undefined ? [] : [{ subject: 'cluster/info', since }],
+  }
+}
 
 /** Nodes whose maintenance has outlasted its stated time. */
 export function overdueMaintenance(state: StateView, now: number): FindingGroup {

@@ -2,5 +2,6 @@
 export { rotateEtcdCa } from './etcd-ca.ts'
 export { add, remove, replace } from './membership.ts'
 export { migrate } from './migrate.ts'
+export { shutdown, start } from './power.ts'
 export { recover } from './recover.ts'
 export { upgrade } from './upgrade.ts'

@@ -1,7 +1,7 @@
 /** Decides whether an Offline node may be powered off without an administrator. */
 import { isDiskful, type Node, type Volume } from '@keelson/shared/model'
 import { countByPhase, createSelection, type StateView } from '../../../state/index.ts'
-import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
+import { currentOffConfirmation, isOnline, isShutDown } from '../../common/lookup.ts'
 import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
 import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
@@ -19,6 +19,7 @@ const offlineNodes = createSelection(({ status }: Node) => status.phase === 'Off
 export function whyNotFence(state: StateView, node: Node, now: number): string | undefined {
   const { name } = node.meta
   if (!node.status.power?.automatic) return 'automatic fencing is disabled for it'
+  if (isShutDown(state)) return 'the cluster is shut down'
   if (isBooting(node, now)) return `it was powered on less than ${BOOT_MINUTES} minutes ago`
   const tooMany = whyTooManyOffline(state, [name])
   if (tooMany !== undefined) return tooMany

@@ -13,7 +13,7 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { currentOffConfirmation, requireFound } from '../../common/lookup.ts'
+import { currentOffConfirmation, isShutDown, requireFound } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { addReplica } from '../replica/add.ts'
@@ -37,7 +37,7 @@ import { replicationSettings } from '../replication/settings.ts'
 
 /** Nodes that have been silent for so long that what was on them is replaced. */
 export function lostNodes(state: StateView, now: number): readonly Node[] {
-  if (!replicationSettings(state).heal) return []
+  if (!replicationSettings(state).heal || isShutDown(state)) return []
   return offline(state.nodes).filter(
     ({ meta }) => meta.deletionRequestedAt === undefined && isLongOffline(state, meta.name, now),
   )
@@ -45,6 +45,7 @@ export function lostNodes(state: StateView, now: number): readonly Node[] {
 
 /** Why nothing is replaced at present; undefined if it is. */
 export function whyNotHealing(state: StateView): string | undefined {
+  if (isShutDown(state)) return 'the cluster is shut down'
   const { healMaximumOfflinePercent: most } = replicationSettings(state)
   const counts = countByPhase(state.nodes)
   const [all, away] = [state.nodes.size - (counts.get('Pending') ?? 0), counts.get('Offline') ?? 0]

@@ -3,6 +3,7 @@
 import type { ItemPart } from '@keelson/shared/node-items'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
+import { isShutDown } from '../../common/lookup.ts'
 import type { Report, TrackedOnNodes } from '../../common/on-nodes.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
@@ -26,7 +27,7 @@ import { recordEngineReport } from './report.ts'
 export const onNodes: TrackedOnNodes<'machine'> = {
   item: 'machine',
   table: 'virtualMachine',
-  dependsOn: ['class'],
+  dependsOn: ['class', 'cluster'],
   nodesOf,
   waiting: vmsAwaitingRelease,
   desired(state, name, node) {
@@ -75,7 +76,8 @@ function nodesOf(state: StateView, name: string): readonly string[] {
   const { node } = vm.status
   if (node === '' || !isRunByAgent(state, vm)) return []
   const target = liveMigrationTarget(state, vm)
-  return target ? [node, target] : [node]
+  if (target) return [node, target]
+  return isShutDown(state) ? [] : [node]
 }
 
 function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'machine'>): void {

@@ -293,12 +293,26 @@ export interface ClusterStatus {
   /** Coordinators that have joined the cluster but are not running, until they are forgotten. */
   missingCoordinators: CoordinatorMember[];
   /** Set on request, by the leader of a cluster with 1 to 200 nodes. */
-  failureTolerance?: FailureTolerance | undefined;
+  failureTolerance?:
+    | FailureTolerance
+    | undefined;
+  /** Set between ShutDownCluster and StartCluster. */
+  shutdown?: ClusterShutdown | undefined;
 }
 
 export interface ClusterStatus_CountsEntry {
   key: string;
   value: bigint;
+}
+
+/** The progress of a cluster shutdown. */
+export interface ClusterShutdown {
+  /** When it began. */
+  requestedAt:
+    | Date
+    | undefined;
+  /** Up to 20 things that online nodes are still stopping. When it is empty, they can be powered off. */
+  pending: string[];
 }
 
 /** The worst outcome if any one online node failed now. */
@@ -553,6 +567,34 @@ export interface ForgetCoordinatorRequest {
 export interface ForgetCoordinatorResponse {
 }
 
+/** Begins a cluster shutdown. */
+export interface ShutDownClusterRequest {
+  /** Proceeds although KubeVirt VMs run, or volumes of other clients are attached. */
+  force: boolean;
+  /** Only validates the request. */
+  dryRun: boolean;
+}
+
+/** The shutdown has begun; the cluster status shows its progress. */
+export interface ShutDownClusterResponse {
+  /** The number of VMs that it stops. */
+  vmCount: number;
+}
+
+/** Ends a cluster shutdown. */
+export interface StartClusterRequest {
+  /** Nodes that need not be online. */
+  withoutNodes: string[];
+  /** Only validates the request. */
+  dryRun: boolean;
+}
+
+/** The shutdown has ended. */
+export interface StartClusterResponse {
+  /** IDs of the VMs that start on online nodes. */
+  vms: string[];
+}
+
 /** No fields. */
 export interface VerifyClusterRequest {
 }
@@ -710,6 +752,7 @@ function createBaseClusterStatus(): ClusterStatus {
     backups: undefined,
     missingCoordinators: [],
     failureTolerance: undefined,
+    shutdown: undefined,
   };
 }
 
@@ -777,6 +820,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.failureTolerance !== undefined) {
       FailureTolerance.encode(message.failureTolerance, writer.uint32(250).fork()).join();
+    }
+    if (message.shutdown !== undefined) {
+      ClusterShutdown.encode(message.shutdown, writer.uint32(322).fork()).join();
     }
     return writer;
   },
@@ -949,6 +995,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             message.failureTolerance = FailureTolerance.decode(reader, reader.uint32());
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.shutdown = ClusterShutdown.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1045,6 +1099,7 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
         : isSet(object.failure_tolerance)
         ? FailureTolerance.fromJSON(object.failure_tolerance)
         : undefined,
+      shutdown: isSet(object.shutdown) ? ClusterShutdown.fromJSON(object.shutdown) : undefined,
     };
   },
 
@@ -1113,6 +1168,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     if (message.failureTolerance !== undefined) {
       obj.failureTolerance = FailureTolerance.toJSON(message.failureTolerance);
     }
+    if (message.shutdown !== undefined) {
+      obj.shutdown = ClusterShutdown.toJSON(message.shutdown);
+    }
     return obj;
   },
 
@@ -1153,6 +1211,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     message.missingCoordinators = object.missingCoordinators?.map((e) => CoordinatorMember.fromPartial(e)) || [];
     message.failureTolerance = (object.failureTolerance !== undefined && object.failureTolerance !== null)
       ? FailureTolerance.fromPartial(object.failureTolerance)
+      : undefined;
+    message.shutdown = (object.shutdown !== undefined && object.shutdown !== null)
+      ? ClusterShutdown.fromPartial(object.shutdown)
       : undefined;
     return message;
   },
@@ -1242,6 +1303,95 @@ export const ClusterStatus_CountsEntry: MessageFns<ClusterStatus_CountsEntry> = 
     const message = createBaseClusterStatus_CountsEntry();
     message.key = object.key ?? "";
     message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
+    return message;
+  },
+};
+
+function createBaseClusterShutdown(): ClusterShutdown {
+  return { requestedAt: undefined, pending: [] };
+}
+
+export const ClusterShutdown: MessageFns<ClusterShutdown> = {
+  encode(message: ClusterShutdown, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.requestedAt), writer.uint32(10).fork()).join();
+    }
+    for (const v of message.pending) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClusterShutdown {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClusterShutdown();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pending.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ClusterShutdown {
+    return {
+      requestedAt: isSet(object.requestedAt)
+        ? fromJsonTimestamp(object.requestedAt)
+        : isSet(object.requested_at)
+        ? fromJsonTimestamp(object.requested_at)
+        : undefined,
+      pending: globalThis.Array.isArray(object?.pending) ? object.pending.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: ClusterShutdown): unknown {
+    const obj: any = {};
+    if (message.requestedAt !== undefined) {
+      obj.requestedAt = message.requestedAt.toISOString();
+    }
+    if (message.pending?.length) {
+      obj.pending = message.pending;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ClusterShutdown>, I>>(base?: I): ClusterShutdown {
+    return ClusterShutdown.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ClusterShutdown>, I>>(object: I): ClusterShutdown {
+    const message = createBaseClusterShutdown();
+    message.requestedAt = object.requestedAt ?? undefined;
+    message.pending = object.pending?.map((e) => e) || [];
     return message;
   },
 };
@@ -3684,6 +3834,328 @@ export const ForgetCoordinatorResponse: MessageFns<ForgetCoordinatorResponse> = 
   },
 };
 
+function createBaseShutDownClusterRequest(): ShutDownClusterRequest {
+  return { force: false, dryRun: false };
+}
+
+export const ShutDownClusterRequest: MessageFns<ShutDownClusterRequest> = {
+  encode(message: ShutDownClusterRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.force !== false) {
+      writer.uint32(8).bool(message.force);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShutDownClusterRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShutDownClusterRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ShutDownClusterRequest {
+    return {
+      force: isSet(object.force) ? globalThis.Boolean(object.force) : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: ShutDownClusterRequest): unknown {
+    const obj: any = {};
+    if (message.force !== false) {
+      obj.force = message.force;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ShutDownClusterRequest>, I>>(base?: I): ShutDownClusterRequest {
+    return ShutDownClusterRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ShutDownClusterRequest>, I>>(object: I): ShutDownClusterRequest {
+    const message = createBaseShutDownClusterRequest();
+    message.force = object.force ?? false;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseShutDownClusterResponse(): ShutDownClusterResponse {
+  return { vmCount: 0 };
+}
+
+export const ShutDownClusterResponse: MessageFns<ShutDownClusterResponse> = {
+  encode(message: ShutDownClusterResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.vmCount !== 0) {
+      writer.uint32(8).uint32(message.vmCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShutDownClusterResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShutDownClusterResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.vmCount = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ShutDownClusterResponse {
+    return {
+      vmCount: isSet(object.vmCount)
+        ? globalThis.Number(object.vmCount)
+        : isSet(object.vm_count)
+        ? globalThis.Number(object.vm_count)
+        : 0,
+    };
+  },
+
+  toJSON(message: ShutDownClusterResponse): unknown {
+    const obj: any = {};
+    if (message.vmCount !== 0) {
+      obj.vmCount = Math.round(message.vmCount);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ShutDownClusterResponse>, I>>(base?: I): ShutDownClusterResponse {
+    return ShutDownClusterResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ShutDownClusterResponse>, I>>(object: I): ShutDownClusterResponse {
+    const message = createBaseShutDownClusterResponse();
+    message.vmCount = object.vmCount ?? 0;
+    return message;
+  },
+};
+
+function createBaseStartClusterRequest(): StartClusterRequest {
+  return { withoutNodes: [], dryRun: false };
+}
+
+export const StartClusterRequest: MessageFns<StartClusterRequest> = {
+  encode(message: StartClusterRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.withoutNodes) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartClusterRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartClusterRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.withoutNodes.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StartClusterRequest {
+    return {
+      withoutNodes: globalThis.Array.isArray(object?.withoutNodes)
+        ? object.withoutNodes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.without_nodes)
+        ? object.without_nodes.map((e: any) => globalThis.String(e))
+        : [],
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: StartClusterRequest): unknown {
+    const obj: any = {};
+    if (message.withoutNodes?.length) {
+      obj.withoutNodes = message.withoutNodes;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StartClusterRequest>, I>>(base?: I): StartClusterRequest {
+    return StartClusterRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StartClusterRequest>, I>>(object: I): StartClusterRequest {
+    const message = createBaseStartClusterRequest();
+    message.withoutNodes = object.withoutNodes?.map((e) => e) || [];
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseStartClusterResponse(): StartClusterResponse {
+  return { vms: [] };
+}
+
+export const StartClusterResponse: MessageFns<StartClusterResponse> = {
+  encode(message: StartClusterResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.vms) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartClusterResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartClusterResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.vms.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StartClusterResponse {
+    return { vms: globalThis.Array.isArray(object?.vms) ? object.vms.map((e: any) => globalThis.String(e)) : [] };
+  },
+
+  toJSON(message: StartClusterResponse): unknown {
+    const obj: any = {};
+    if (message.vms?.length) {
+      obj.vms = message.vms;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StartClusterResponse>, I>>(base?: I): StartClusterResponse {
+    return StartClusterResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StartClusterResponse>, I>>(object: I): StartClusterResponse {
+    const message = createBaseStartClusterResponse();
+    message.vms = object.vms?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBaseVerifyClusterRequest(): VerifyClusterRequest {
   return {};
 }
@@ -5157,6 +5629,32 @@ export const ClusterServiceService = {
       Buffer.from(ForgetCoordinatorResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ForgetCoordinatorResponse => ForgetCoordinatorResponse.decode(value),
   },
+  /**
+   * Prepares a power-off of all servers: stops the libvirt VMs without changing their specs, and
+   * suspends fencing and replica rebuilds. FAILED_PRECONDITION if other workloads are running.
+   */
+  shutDownCluster: {
+    path: "/keelson.v1.ClusterService/ShutDownCluster" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ShutDownClusterRequest): Buffer =>
+      Buffer.from(ShutDownClusterRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ShutDownClusterRequest => ShutDownClusterRequest.decode(value),
+    responseSerialize: (value: ShutDownClusterResponse): Buffer =>
+      Buffer.from(ShutDownClusterResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ShutDownClusterResponse => ShutDownClusterResponse.decode(value),
+  },
+  /** Ends a shutdown. FAILED_PRECONDITION while a node is not online, NOT_FOUND for an unknown node. */
+  startCluster: {
+    path: "/keelson.v1.ClusterService/StartCluster" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StartClusterRequest): Buffer => Buffer.from(StartClusterRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StartClusterRequest => StartClusterRequest.decode(value),
+    responseSerialize: (value: StartClusterResponse): Buffer =>
+      Buffer.from(StartClusterResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StartClusterResponse => StartClusterResponse.decode(value),
+  },
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: {
     path: "/keelson.v1.ClusterService/VerifyCluster" as const,
@@ -5390,6 +5888,13 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
    * FAILED_PRECONDITION while the coordinator is running.
    */
   forgetCoordinator: handleUnaryCall<ForgetCoordinatorRequest, ForgetCoordinatorResponse>;
+  /**
+   * Prepares a power-off of all servers: stops the libvirt VMs without changing their specs, and
+   * suspends fencing and replica rebuilds. FAILED_PRECONDITION if other workloads are running.
+   */
+  shutDownCluster: handleUnaryCall<ShutDownClusterRequest, ShutDownClusterResponse>;
+  /** Ends a shutdown. FAILED_PRECONDITION while a node is not online, NOT_FOUND for an unknown node. */
+  startCluster: handleUnaryCall<StartClusterRequest, StartClusterResponse>;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: handleUnaryCall<VerifyClusterRequest, VerifyClusterResponse>;
   /**
@@ -5477,6 +5982,41 @@ export interface ClusterServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ForgetCoordinatorResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Prepares a power-off of all servers: stops the libvirt VMs without changing their specs, and
+   * suspends fencing and replica rebuilds. FAILED_PRECONDITION if other workloads are running.
+   */
+  shutDownCluster(
+    request: ShutDownClusterRequest,
+    callback: (error: ServiceError | null, response: ShutDownClusterResponse) => void,
+  ): ClientUnaryCall;
+  shutDownCluster(
+    request: ShutDownClusterRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ShutDownClusterResponse) => void,
+  ): ClientUnaryCall;
+  shutDownCluster(
+    request: ShutDownClusterRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ShutDownClusterResponse) => void,
+  ): ClientUnaryCall;
+  /** Ends a shutdown. FAILED_PRECONDITION while a node is not online, NOT_FOUND for an unknown node. */
+  startCluster(
+    request: StartClusterRequest,
+    callback: (error: ServiceError | null, response: StartClusterResponse) => void,
+  ): ClientUnaryCall;
+  startCluster(
+    request: StartClusterRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StartClusterResponse) => void,
+  ): ClientUnaryCall;
+  startCluster(
+    request: StartClusterRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StartClusterResponse) => void,
   ): ClientUnaryCall;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster(

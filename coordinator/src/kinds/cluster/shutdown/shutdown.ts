@@ -1,0 +1,98 @@
+/** Begins and ends a cluster shutdown, and reports its progress. */
+import { type ClusterShutdown, isDetaching, type VirtualMachine } from '@keelson/shared/model'
+import { createDraft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findNode, isOnline, isShutDown } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { isRunByAgent } from '../../vms/vm/agent-engine.ts'
+import { shouldGuestRun } from '../../vms/vm/desired-item.ts'
+import { hasGuest } from '../../vms/vm/phase.ts'
+
+const SHOWN = 20
+
+/** FAILED_PRECONDITION for workloads that agents cannot stop, unless forced. */
+export function decideShutDownCluster(
+  state: StateView,
+  { force, stamp }: CommandOf<'ShutDownCluster'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  if (isShutDown(state)) return draft.decision({ name: '' })
+  const others = force ? [] : otherWorkloads(state)
+  if (others.length > 0)
+    refusePrecondition(
+      'the cluster has workloads that Keelson cannot stop',
+      ...others.slice(0, SHOWN),
+      'stop them first, or pass --force to let them end with their nodes',
+    )
+  draft.put('cluster', 'info', { ...state.cluster.get('info')!, shutDownAt: stamp.now })
+  draft.event(
+    'Normal',
+    'ClusterShutDown',
+    'cluster/info',
+    'VMs stop; fencing and rebuilds are suspended',
+  )
+  return draft.decision({ name: '' })
+}
+
+function otherWorkloads(state: StateView): string[] {
+  const vms = [...state.virtualMachines.values()]
+    .filter((vm) => hasGuest(vm) && !isRunByAgent(state, vm))
+    .map(({ meta, status }) => `vm/${meta.name} runs in ${status.engine?.name}`)
+  const volumes = [...state.volumes.values()]
+    .filter(({ meta }) => [...state.nodeIndex.vmsOf(meta.name)].length === 0)
+    .flatMap(({ meta, status }) =>
+      (status.attachments ?? []).map(({ node }) => `volume/${meta.name} is attached on ${node}`),
+    )
+  return [...vms, ...volumes]
+}
+
+/** FAILED_PRECONDITION while a node is missing that is not in `withoutNodes`. */
+export function decideStartCluster(
+  state: StateView,
+  { connectedNodes, stamp, withoutNodes }: CommandOf<'StartCluster'>,
+): Decision {
+  for (const name of withoutNodes) findNode(state, name)
+  const draft = createDraft(state, stamp)
+  if (!isShutDown(state)) return draft.decision({ name: '' })
+  const accounted = new Set([...connectedNodes, ...withoutNodes])
+  const missing = [...state.nodes.values()]
+    .filter(({ meta, status }) => status.phase !== 'Pending' && !accounted.has(meta.name))
+    .map(({ meta }) => meta.name)
+    .sort()
+    .slice(0, SHOWN)
+  if (missing.length > 0)
+    refusePrecondition(
+      `nodes are not online: ${missing.join(', ')}`,
+      `to start without them: keelson cluster start --without ${missing.join()}`,
+    )
+  const { shutDownAt: _, ...info } = state.cluster.get('info')!
+  draft.put('cluster', 'info', info)
+  draft.event('Normal', 'ClusterStarted', 'cluster/info', 'VMs start; fencing and rebuilds resume')
+  return draft.decision({ name: '' })
+}
+
+/** The VMs that a shutdown stops, and a start brings back. */
+export function vmsMeantToRun(state: StateView): VirtualMachine[] {
+  return [...state.virtualMachines.values()].filter(
+    (vm) => vm.status.node !== '' && shouldGuestRun(vm) && isRunByAgent(state, vm),
+  )
+}
+
+/** Undefined unless the cluster is shut down. Offline nodes are not awaited. */
+export function shutdownStatus(state: StateView): ClusterShutdown | undefined {
+  const requestedAt = state.cluster.get('info')?.shutDownAt
+  if (requestedAt === undefined) return undefined
+  const vms = [...state.table('hostItem').values()]
+    .filter(({ kind, node }) => kind === 'machine' && isOnline(state, node))
+    .map(({ name, node }) => `vm/${name} is stopping on ${node}`)
+  const volumes = [...state.volumes.values()].flatMap((volume) =>
+    volume.status.replicas
+      .filter(({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node))
+      .filter(
+        ({ node }) =>
+          isDetaching(volume) || !volume.status.attachments?.some((one) => one.node === node),
+      )
+      .map(({ node }) => `volume/${volume.meta.name} is detaching from ${node}`),
+  )
+  return { requestedAt, pending: [...vms, ...volumes].slice(0, SHOWN) }
+}
