@@ -51,6 +51,9 @@ volumes:
   - { meta: { name: again, tenant: shop }, spec: { sourceSnapshot: nightly } }
   - { meta: { name: data, tenant: shop }, spec: { sizeBytes: 1GB, storageClass: gold } }
   - { meta: { name: web-root, labels: { backup: daily } }, spec: { sizeBytes: 4GiB } }
+sshKeys:
+  - meta: { name: laptop }
+    spec: { publicKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA }
 securityGroups:
   - meta: { name: web, tenant: shop }
     spec: { machineSelector: tier=web, rules: [{ direction: egress, groups: [db] }] }

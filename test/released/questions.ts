@@ -15,6 +15,7 @@ const size = (gibibytes: number) => String(gibibytes * 2 ** 30)
 const domains = [{ failureDomain: 'rack', losses: 1, mode: 'GUARANTEE_MODE_WARN' }]
 const machine = { compute: { vcpus: 2, memoryBytes: size(4) } }
 const flavor = { name: 'small', virtualMachine: machine }
+const sshKey = { publicKey: `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}` }
 const disk = { node: 'sim-a-01', disk: 'sdb' }
 const operation = (kind: string) => (answers: Answers) =>
   answers.ListOperations.operations.find((one: Answer) => one.kind === kind).meta.name
@@ -249,6 +250,12 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   RunSchedule: { name: 'yearly', dryRun },
   DeleteSchedule: { name: 'yearly', dryRun },
   ListBackupCoverage: {},
+  ListSshKeys: {},
+  GetSshKey: { name: 'laptop' },
+  WatchSshKeys: {},
+  CreateSshKey: { name: 'laptop', spec: sshKey, dryRun },
+  UpdateSshKey: { name: 'laptop', spec: sshKey, dryRun },
+  DeleteSshKey: { name: 'laptop', dryRun },
   ListSecurityGroups: {},
   GetSecurityGroup: { name: 'https' },
   WatchSecurityGroups: {},
@@ -281,6 +288,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   ExportVolume: { name: 'none' },
   OpenConsole: { virtualMachine: 'batch-3' },
   OpenDisplay: { virtualMachine: 'batch-3', dryRun },
+  OpenSsh: { virtualMachine: 'batch-3' },
   WriteConsole: { console: 'none' },
   CaptureScreen: { virtualMachine: 'batch-3' },
   SummarizeNodes: { failureDomain: 'rack', withNodes: true },

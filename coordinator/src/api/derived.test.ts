@@ -29,6 +29,8 @@ it('what is not said to be derived is shown as it is stored, for lists are chose
   await ask('CreateVirtualMachine', { name: 'web', spec: { compute, disks } })
   await ask('CreateNetwork', { name: 'lan', spec: {} })
   await ask('CreateRouter', { name: 'edge', spec: {} })
+  const publicKey = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
+  await ask('CreateSshKey', { name: 'laptop', spec: { publicKey } })
   await ask('CreateSecurityGroup', { name: 'all', spec: {} })
   const restoreTest = { action: 'SCHEDULE_ACTION_RESTORE_TEST', cron: '@daily' }
   await ask('CreateSchedule', { name: 'proof', spec: restoreTest })

@@ -66,7 +66,8 @@ export const NEW_IN_SCHEMA_19: NewFeatures = {
 /** Features that need schema version 20. */
 export const NEW_IN_SCHEMA_20: NewFeatures = {
   cluster: ({ shutDownAt }) => (shutDownAt === undefined ? undefined : 'cluster shutdown'),
-  virtualMachine({ meta, relocation, spec }) {
+  virtualMachine({ meta, relocation, spec, stopGrace }) {
+    if (stopGrace) return 'VM stop with a grace period'
     if (relocation) return 'clone on other nodes than its source'
     if (!takesTraffic(meta.labels)) return 'VM that load balancers ignore'
     const own = spec.disks.filter(

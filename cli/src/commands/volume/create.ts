@@ -1,5 +1,7 @@
 /** `keelson volume create`: create a volume. */
+
 import { CreateVolumeResponse, TieBreakerMode, VolumeServiceService } from '@keelson/shared/api'
+import { readVmDefaults } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { rowView } from '../../resource/index.ts'
 import {
@@ -83,6 +85,11 @@ export const create = defineVerb({
       labels: { ...flags.label },
       dryRun: flags.dryRun,
     })
+    if (!flags.class && !flags.replicas && response.volume?.spec?.replicas === 1) {
+      const vmClass = (await readVmDefaults(client)).defaults?.storageClass
+      if (vmClass)
+        session.progress.warn(`the volume has one replica; VM disks use --class ${vmClass}`)
+    }
     if (flags.dryRun) {
       const json = CreateVolumeResponse.toJSON(response)
       return session.print(

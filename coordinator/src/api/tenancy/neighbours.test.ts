@@ -60,6 +60,7 @@ async function furnish({ ask, report }: Cluster): Promise<void> {
     const network = `${machine}-net`
     await ask('CreateNetwork', { name: network, tenant, labels, spec: { subnets } })
     await ask('CreateRouter', { name: network, tenant, labels, spec: { networks: [network] } })
+    await ask('CreateSshKey', { name: network, tenant, labels, spec: keyOf(network) })
     await ask('CreateSecurityGroup', { name: network, tenant, labels, spec: {} })
     const balancer = { router: network, network, ports: PORTS }
     await ask('CreateLoadBalancer', { name: network, tenant, labels, spec: balancer })
@@ -285,6 +286,12 @@ const QUESTIONS: Readonly<Record<string, About>> = {
     { name: 'new', tenant, spec: {}, dryRun },
     { name: 'new', spec: { rules: [{ groups: [network] }] }, dryRun },
   ],
+  CreateSshKey: ({ tenant }) => [{ name: 'new', tenant, spec: keyOf('new'), dryRun }],
+  ListSshKeys: page,
+  GetSshKey: ({ network }) => [{ name: network }],
+  UpdateSshKey: ({ network }) => [{ name: network, spec: keyOf('new'), dryRun }],
+  DeleteSshKey: ({ network }) => [{ name: network, dryRun }],
+  GetVmDefaults: ({ tenant }) => [{}, { tenant }],
   ListSecurityGroups: page,
   GetSecurityGroup: ({ network }) => [{ name: network }],
   UpdateSecurityGroup: ({ network }) => [{ name: network, spec: {}, dryRun }],
@@ -292,6 +299,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ListNetworkPorts: ({ network }) => [{ network }, { network, node: 'n0' }],
   OpenConsole: ({ machine }) => [{ virtualMachine: machine }],
   OpenDisplay: ({ machine }) => [{ virtualMachine: machine }],
+  OpenSsh: ({ machine }) => [{ virtualMachine: machine }],
   CaptureScreen: ({ machine }) => [{ virtualMachine: machine }],
   WriteConsole: () => [{ console: 'somebody-elses' }],
   TracePackets: ({ machine }) => [
@@ -444,3 +452,7 @@ it('a stream tells nothing of a neighbour, not even of what goes', async () => {
   ])
   expect(await outcomes.get('WatchEvents')).toContain('VirtualMachineDeleted')
 })
+
+function keyOf(comment: string): object {
+  return { publicKey: `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)} ${comment}` }
+}
