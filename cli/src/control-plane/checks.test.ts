@@ -42,6 +42,7 @@ describe('setting up', () => {
     ['set up by hand', [blank(1), blank(2, { clusterId: 'c2' })]],
     ['etcd.service is running', [blank(1, { hasOtherEtcd: true })]],
     ['must keep that name', [member(1, { memberAddress: '10.9.9.9' })]],
+    ['3.4 cannot join', [member(1, { etcdMinorVersion: 5 }), blank(2, { etcdMinorVersion: 4 })]],
     ['change its role', [member(1, { isWitness: true })]],
     ['recovery was interrupted', [member(1, { isRecovering: true })]],
     ['name or address of n1', [blank(1), { ...blank(2), name: 'n1' }]],

@@ -32,7 +32,10 @@ export function refuseProblems(problems: readonly ControlPlaneProblem[]): void {
 /** The problems that show without asking etcd. */
 export function serverProblems(servers: readonly InspectedServer[]): ControlPlaneProblem[] {
   return servers.flatMap((server) => {
-    const text = identityProblem(server, servers) ?? dataProblem(server, servers)
+    const text =
+      identityProblem(server, servers) ??
+      dataProblem(server, servers) ??
+      versionProblem(server, servers)
     return text === undefined ? [] : [{ server: server.name, text }]
   })
 }
@@ -72,6 +75,19 @@ function dataProblem(server: InspectedServer, all: readonly InspectedServer[]): 
   if (founder && (state.hasEtcdData || state.clusterId !== '') && !sharesAuthority(server, founder))
     return `belongs to a different cluster than ${founder.name}`
   return undefined
+}
+
+/** A cluster runs at the version of its oldest member, and admits that one and the next. */
+function versionProblem(
+  { state }: InspectedServer,
+  all: readonly InspectedServer[],
+): string | undefined {
+  const members = all.filter((one) => one.state.hasEtcdData)
+  const own = state.etcdMinorVersion
+  if (state.hasEtcdData || own === 0 || members.length === 0) return undefined
+  const oldest = Math.min(...members.map((one) => one.state.etcdMinorVersion))
+  if (own === oldest || own === oldest + 1) return undefined
+  return `its etcd 3.${own} cannot join a cluster of etcd 3.${oldest}; use the members' Debian release`
 }
 
 /** Whether two servers belong to the same control plane. */

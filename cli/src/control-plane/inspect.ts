@@ -26,6 +26,8 @@ export interface ServerState {
   readonly memberAddress: string
   readonly isWitness: boolean
   readonly hasEtcdData: boolean
+  /** Of Debian's package: 4 for etcd 3.4, and 0 if it is not installed. */
+  readonly etcdMinorVersion: number
   readonly isEtcdRunning: boolean
   /** Whether its package was upgraded after etcd started. */
   readonly isEtcdOutdated: boolean
@@ -67,6 +69,7 @@ const SCRIPT = `
   say voters "$(cat ${ETCD_CONFIG}/voters)"
   [ ! -e ${RECOVERY_MARK} ] || say recovering yes
   [ ! -e ${UPGRADE_MARK} ] || say upgrading yes
+  say etcd-version "$(dpkg-query -W etcd-server | cut -f2)"
   say release "$(readlink ${RELEASE_DIRECTORY})"
   pid=$(systemctl show -P MainPID keelson-coordinator)
   say program "$(readlink /proc/$pid/exe)"
@@ -92,6 +95,7 @@ export async function inspectServer(host: RemoteHost): Promise<ServerState> {
     knownVoters: text('voters').split(' ').filter(Boolean),
     isRecovering: values.has('recovering'),
     isUpgrading: values.has('upgrading'),
+    etcdMinorVersion: Number(text('etcd-version').split('.')[1] ?? 0),
     hasOtherEtcd: values.has('other'),
     release: text('release'),
     isCoordinatorRunning: text('program') !== '',

@@ -4,6 +4,8 @@ import { runOffline, syncCoordinators } from './coordinators.ts'
 import { createEtcdAuthority } from './etcd-config.ts'
 import { bootstrapEtcd, untilEtcdServes } from './etcd-members.ts'
 import { type InspectedServer, inspectServers } from './inspect.ts'
+import { COORDINATOR_DATA } from './layout.ts'
+import { runOn } from './server.ts'
 import { disableCoordinator, discardEtcdData } from './services.ts'
 import { prepareServer, type SetUpOptions } from './set-up.ts'
 
@@ -24,7 +26,13 @@ export async function migrateToEtcd(
     await bootstrapEtcd(session, server)
     report(server.name, 'copying the cluster state to etcd')
     await disableCoordinator(server)
-    await runOffline(server, 'migrate')
+    await runOffline(server, 'migrate').catch(async (error) => {
+      await runOn(
+        server,
+        `[ ! -d ${COORDINATOR_DATA}/store ] || systemctl enable -q --now keelson-coordinator`,
+      )
+      throw error
+    })
   }
   const voters = (await untilEtcdServes(session, server)).filter(({ isLearner }) => !isLearner)
   await syncCoordinators(

@@ -44,7 +44,9 @@ export async function whyNotRecover(
     return 'it has no etcd data; name a surviving member, or pass --backup'
   const others = state.knownVoters.filter((one) => one !== address)
   if (!state.isRecovering && (await readEtcd([server])))
-    return 'etcd has a quorum; for a failed server, use keelson cluster coordinator replace'
+    return hasBackup
+      ? 'etcd has a quorum; see docs/how-to/cluster/high-availability.md#restore-a-backup-to-etcd'
+      : 'etcd has a quorum; for a failed server, use keelson cluster coordinator replace'
   const isOpen = await inParallel(others, (other) => canConnect(server, other, ETCD_PEER_PORT))
   const running = others.filter((_, index) => isOpen[index])
   if (running.length === 0) return undefined
@@ -93,6 +95,8 @@ export async function recoverFromBackup(
   const trial = `set -e; umask 077
     rm -rf ${staging} && mkdir -p ${staging} && cd ${staging}
     cat >backup
+    [ ! -e ../cluster-id ] || grep -a '^{"key":"cluster/info"' backup | grep -qFf ../cluster-id ||
+      { echo "this is not a backup of the server's cluster, $(cat ../cluster-id)" >&2; exit 1; }
     ${RELEASES}/${releaseId(release)}/keelson-coordinator restore --data trial backup`
   await naming(server.name, server.host.run(trial, { input: createReadStream(file) }))
   await begin(server, report)

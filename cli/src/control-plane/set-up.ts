@@ -60,8 +60,10 @@ export async function setUpControlPlane(
   )
   const coordinators = servers.filter(({ role }) => role === 'coordinator')
   if (!founder) {
-    report(coordinators[0]!.name, 'creating the etcd cluster')
-    await bootstrapEtcd(session, coordinators[0]!)
+    // An older etcd could not join a newer one.
+    const [oldest] = servers.toSorted((a, b) => a.state.etcdMinorVersion - b.state.etcdMinorVersion)
+    report(oldest!.name, 'creating the etcd cluster')
+    await bootstrapEtcd(session, oldest!)
   }
   const voters = await growEtcd(session, servers, report)
   await syncCoordinators(session, await inspectServers(servers), voters, report)

@@ -90,6 +90,7 @@ export async function upgradeServer(
       () => 'and was rolled back',
       (failure) => `and so did the rollback (${errorChain(failure)})`,
     )
+    await keepIfSchemaIsNewer(server, release, report).catch(() => undefined)
     throw new KeelsonError('ABORTED', `the upgrade of ${server.name} failed, ${outcome}`, {
       details: [
         errorChain(error),
@@ -119,6 +120,20 @@ async function rollBack(session: Session, server: UpgradeTarget, report: Report)
   else await runOn(server, `rm -f ${DROP_IN}; systemctl daemon-reload`)
   await restartAndVerify(session, server, report)
   await runOn(server, `rm ${UPGRADE_MARK}`)
+}
+
+/** Once all coordinators have had a new schema for a minute, the previous release exits with 6. */
+async function keepIfSchemaIsNewer(
+  server: UpgradeTarget,
+  release: Release,
+  report: Report,
+): Promise<void> {
+  const exitCode = await runOn(server, 'systemctl show -P ExecMainStatus keelson-coordinator')
+  if (exitCode.trim() !== '6') return
+  report(server.name, 'the store already has the new schema, so the new release stays')
+  await selectRelease(server, release)
+  await installUnits(server)
+  await restartCoordinator(server)
 }
 
 async function restartAndVerify(

@@ -85,7 +85,6 @@ async function expectControlPlane(names: string): Promise<void> {
           coordinators: status.coordinators.map(({ node }: { node: string }) => node).join(''),
           missing: status.missingCoordinators ?? [],
           problems: status.storeMembers.map(({ problem = '' }) => problem),
-          tenants: status.counts.tenants,
         }
       },
       { timeout: 120_000 },
@@ -94,8 +93,8 @@ async function expectControlPlane(names: string): Promise<void> {
       coordinators: names.replace('w', ''),
       missing: [],
       problems: [...names].map(() => ''),
-      tenants: '1',
     })
+  await keelson('tenant show shop')
 }
 
 function untilDown(name: string): Promise<void> {

@@ -102,7 +102,7 @@ export function requireLogin({ loginError, name, server }: ListedServer): Inspec
       details: [
         ...(loginError?.details ?? []),
         `if it has another SSH address, pass --ssh ${name}=URL`,
-        `if it is lost: keelson cluster coordinator replace ${name} ssh://…`,
+        `if it is lost, replace it, or run: keelson cluster coordinator remove ${name}`,
       ],
     },
   )

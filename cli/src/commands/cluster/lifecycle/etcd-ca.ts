@@ -1,9 +1,9 @@
 /** `keelson cluster coordinator rotate-etcd-ca`. */
 import { rotateEtcdAuthority, untilStatus } from '../../../control-plane/index.ts'
 import { defineVerb, type Verb } from '../../../verb/index.ts'
-import { approve, printOutcome, reporter } from './dialog.ts'
 import { discover, requireHealthyEtcd, requireManaged } from './discovery.ts'
 import { createLogins, loginFlags } from './logins.ts'
+import { approve, printOutcome, reporter } from './prompts.ts'
 
 /** The verb. */
 export const rotateEtcdCa: Verb = defineVerb({

@@ -22,9 +22,9 @@ import { installStateBackups, recordNode } from '../../../ssh/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { nodesBy } from '../../node/targets.ts'
 import { updateContextServers } from './context-servers.ts'
-import { reporter } from './dialog.ts'
 import type { ControlPlane } from './discovery.ts'
 import { installControlPlanePackages, type NewServer } from './new-server.ts'
+import { reporter } from './prompts.ts'
 
 /** Raises FAILED_PRECONDITION, with all problems, unless the server can join `members`. */
 export async function checkJoining(

@@ -12,8 +12,9 @@ import {
 } from '../../../control-plane/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { updateContextServers } from './context-servers.ts'
-import { reporter } from './dialog.ts'
 import { type ControlPlane, type ListedServer, requireLogin, requireManaged } from './discovery.ts'
+import { untilImageFilesCopied } from './image-files.ts'
+import { reporter } from './prompts.ts'
 
 /** The servers with this name, IP address or coordinator address. */
 export function serversNamed({ listed }: ControlPlane, given: string): ListedServer[] {
@@ -80,9 +81,12 @@ export async function leave(
 ): Promise<void> {
   const etcd = requireManaged(plane)
   const coordinators = etcd.healthy.filter(({ role }) => role === 'coordinator')
+  const staying = coordinators.filter(({ address }) => address !== leaving.address)
+  if (leaving.server?.state.isCoordinatorRunning && etcd.healthy.includes(leaving.server))
+    await untilImageFilesCopied(session, leaving.server, staying)
   await updateContextServers(
     session,
-    coordinators.map(({ address }) => endpointOf(address, API_PORT)),
+    staying.map(({ address }) => endpointOf(address, API_PORT)),
     leaving.apiAddress,
   )
   await removeServer(session, etcd, leaving, reporter(session))
@@ -91,7 +95,7 @@ export async function leave(
 /** Deletes a removed coordinator's record, once its lease has expired. */
 export async function forget(
   session: Session,
-  { apiAddress: address, name, server }: ListedServer,
+  { apiAddress: address, name }: ListedServer,
 ): Promise<void> {
   await untilStatus(session, `the lease of ${name} to expire`, ({ coordinators }) =>
     coordinators.every((one) => one.address !== address),
@@ -104,8 +108,7 @@ export async function forget(
       )
       return true
     })
-  if (!server)
-    session.progress.note(
-      `${name} still has the cluster's keys. If others can get at its disk, run "keelson cluster coordinator rotate-etcd-ca" and "keelson cluster ca rotate".`,
-    )
+  session.progress.note(
+    `${name} still has the cluster's keys. If others can get at its disk, run "keelson cluster coordinator rotate-etcd-ca" and "keelson cluster ca rotate".`,
+  )
 }

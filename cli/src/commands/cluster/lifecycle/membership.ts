@@ -1,15 +1,26 @@
 /** `keelson cluster coordinator add`, `remove` and `replace`. */
+import { KeelsonError } from '@keelson/shared/errors'
 import { hostOf } from '@keelson/shared/model'
 import {
   type EtcdView,
+  inspectServers,
+  memberAt,
   prepareServer,
   readEtcdAuthority,
+  refuseProblems,
   resetMember,
+  serverProblems,
   sharesAuthority,
 } from '../../../control-plane/index.ts'
 import { parseSshAddress } from '../../../ssh/index.ts'
-import { argument, defineVerb, type Session, toggle, type Verb } from '../../../verb/index.ts'
-import { approve, printOutcome, reporter, yesFlag } from './dialog.ts'
+import {
+  argument,
+  choice,
+  defineVerb,
+  type Session,
+  toggle,
+  type Verb,
+} from '../../../verb/index.ts'
 import {
   type ControlPlane,
   discover,
@@ -28,6 +39,7 @@ import {
 } from './leaving.ts'
 import { createLogins, loginFlags } from './logins.ts'
 import { type NewServer, newServerFlags, openNewServer } from './new-server.ts'
+import { approve, printOutcome, reporter, yesFlag } from './prompts.ts'
 
 const serverArgument = argument('name or address of the coordinator or witness', 'node')
 const urlArgument = argument('SSH address of the new server, such as ssh://root@10.0.0.4')
@@ -110,7 +122,14 @@ export const replace: Verb = defineVerb({
     'A working server is removed after its replacement has joined, and a failed one before. The ' +
     'replacement can be the same server after a reinstallation. Repeat the command to resume it.',
   args: { server: serverArgument, url: urlArgument },
-  flags: { ...removalFlags, ...newServerFlags },
+  flags: {
+    role: choice(
+      ['coordinator', 'witness'],
+      "the new server's role (default: that of the old one)",
+    ),
+    ...removalFlags,
+    ...newServerFlags,
+  },
   examples: [
     'cluster coordinator replace n3 ssh://10.0.0.4',
     'cluster coordinator replace n3 ssh://10.0.0.3 --dry-run',
@@ -121,7 +140,8 @@ export const replace: Verb = defineVerb({
     const plane = await discover(session, logins)
     const etcd = requireManaged(plane)
     const found = await openNewServer(session, logins, args.url, flags, etcd.healthy[0]!.address)
-    const { old, server } = matchReplacement(plane, args.server, found)
+    const { old, role } = matchReplacement(plane, args.server, found)
+    const server: NewServer = { ...found, role: flags.role ?? role }
     const leavesFirst = old !== undefined && (!isHealthy(etcd, old) || old.name === server.name)
     const members = etcd.healthy.filter(
       ({ address }) => address !== server.address && !(leavesFirst && address === old.address),
@@ -138,6 +158,8 @@ export const replace: Verb = defineVerb({
     const release = await stageSoftware(session, plane, server, flags.release)
     const isInPlace = old?.address === server.address
     if (leavesFirst) {
+      // The server's etcd version is known only now.
+      refuseProblems(serverProblems(await inspectServers([...members, server])))
       // This records the role on the new server, for a repeat that no longer finds the old one.
       if (!server.state.hasEtcdData)
         await prepareServer(session, server, await readEtcdAuthority(members[0]!), {
@@ -155,18 +177,19 @@ export const replace: Verb = defineVerb({
       await leave(session, grown, current)
     }
     if (old && !isInPlace) await forget(session, old)
-    await printOutcome(session, `${server.role}/${args.server}`, `replaced by ${server.name}`, {
+    const outcome = old ? `has replaced ${old.name}` : 'is a healthy member'
+    await printOutcome(session, `${server.role}/${server.name}`, outcome, {
       address: server.address,
     })
   },
 })
 
-/** The server that has yet to leave, if any, and the new one in its role. */
+/** The server that has yet to leave, if any, and the new one's role. */
 function matchReplacement(
   plane: ControlPlane,
   given: string,
   found: NewServer,
-): { readonly old: ListedServer | undefined; readonly server: NewServer } {
+): { readonly old: ListedServer | undefined; readonly role: NewServer['role'] } {
   const etcd = requireManaged(plane)
   const named = serversNamed(plane, given)
   const hasBegun = sharesAuthority(found, etcd.healthy[0]!)
@@ -177,11 +200,21 @@ function matchReplacement(
   const old =
     named.find(({ address }) => address !== found.address) ??
     named.find((one) => !isHealthy(etcd, one))
+  // This looks like an interrupted replacement, but is more likely a mistyped address.
+  if (
+    old &&
+    memberAt(etcd.members, old.address) &&
+    isHealthy(etcd, found) &&
+    etcd.members.length % 2 === 1
+  )
+    throw new KeelsonError('FAILED_PRECONDITION', `${found.name} is already an etcd member`, {
+      details: [`name another server, or run: keelson cluster coordinator remove ${old.name}`],
+    })
   const oldRole = old?.server?.role ?? (old?.apiAddress ? 'coordinator' : 'witness')
   const ownRole = found.state.isWitness ? 'witness' : 'coordinator'
   return {
     old,
-    server: { ...found, role: hasBegun && found.state.memberName !== '' ? ownRole : oldRole },
+    role: hasBegun && found.state.memberName !== '' ? ownRole : oldRole,
   }
 }
 

@@ -3,9 +3,9 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { findRelease, migrateToEtcd, type ServerState } from '../../../control-plane/index.ts'
 import { installStateBackups, recordNode } from '../../../ssh/index.ts'
 import { argument, defineVerb, type Verb } from '../../../verb/index.ts'
-import { approve, printOutcome, reporter, yesFlag } from './dialog.ts'
 import { createLogins } from './logins.ts'
 import { installControlPlanePackages, newServerFlags, openNewServer } from './new-server.ts'
+import { approve, printOutcome, reporter, yesFlag } from './prompts.ts'
 
 /** The verb. It needs no API, which is down if the command was interrupted. */
 export const migrate: Verb = defineVerb({

@@ -28,9 +28,10 @@ import {
   type Verb,
   waitFlags,
 } from '../../../verb/index.ts'
-import { approve, backUpBefore, printOutcome, reporter, yesFlag } from './dialog.ts'
 import { discover, requireLogin } from './discovery.ts'
 import { createLogins, type Logins, loginFlags } from './logins.ts'
+import { approve, printOutcome, reporter, yesFlag } from './prompts.ts'
+import { backUpBefore } from './safety-backup.ts'
 
 interface RunningServer {
   readonly name: string

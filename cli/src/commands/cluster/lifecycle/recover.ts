@@ -15,7 +15,6 @@ import {
 import { installStateBackups, recordNode } from '../../../ssh/index.ts'
 import { argument, defineVerb, type Session, text, type Verb } from '../../../verb/index.ts'
 import { updateContextServers } from './context-servers.ts'
-import { approve, printOutcome, reporter, yesFlag } from './dialog.ts'
 import { createLogins } from './logins.ts'
 import {
   installControlPlanePackages,
@@ -23,6 +22,7 @@ import {
   newServerFlags,
   openNewServer,
 } from './new-server.ts'
+import { approve, printOutcome, reporter, yesFlag } from './prompts.ts'
 
 const LEADER_PROBE_MS = 10_000
 
@@ -76,8 +76,12 @@ export const recover: Verb = defineVerb({
       session.progress.note(
         `For a CLI context, copy /var/lib/keelson/config.yaml from ${server.name}.`,
       )
+    if (server.state.clusterId === '')
+      session.progress.warn(
+        `unless a coordinator had this address before, no agent finds it: add ${endpointOf(server.address, API_PORT)} to KEELSON_SERVER in each node's /etc/keelson/agent.env, and restart keelson-agent`,
+      )
     session.progress.note(
-      'Next, run "keelson node confirm-off" for each lost node, and return to three coordinators.',
+      'Next, run "keelson node confirm-off" for each node that is powered off, and return to three coordinators.',
     )
     await printOutcome(session, `coordinator/${server.name}`, 'recovered', {
       address: server.address,
@@ -109,6 +113,6 @@ function describeRecovery(
     backup
       ? `Changes made after ${backup} are lost.`
       : `Changes that had not reached ${name} are lost.`,
-    `All other members${others && ` (${others})`} must be off, or two control planes would manage the same nodes.`,
+    `All other members${others && ` (${others})`} must be off${backup ? ' and never start again with their data' : ''}, or two control planes would manage the same nodes.`,
   ]
 }

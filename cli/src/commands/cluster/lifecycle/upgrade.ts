@@ -19,9 +19,10 @@ import { agentFlag, findAgent, type PackedAgent } from '../../../ssh/index.ts'
 import { defineVerb, negatable, type Session, type Verb } from '../../../verb/index.ts'
 import { untilHealthy } from '../../node/agent-health.ts'
 import { upgradeAgent } from '../../node/upgrade.ts'
-import { approve, backUpBefore, printOutcome, reporter } from './dialog.ts'
 import { type ControlPlane, discover, requireHealthyEtcd, requireLogin } from './discovery.ts'
 import { createLogins, type Logins, loginFlags } from './logins.ts'
+import { approve, printOutcome, reporter } from './prompts.ts'
+import { backUpBefore } from './safety-backup.ts'
 
 const RECONNECT_MS = 300_000
 

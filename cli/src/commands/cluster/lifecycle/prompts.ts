@@ -1,11 +1,9 @@
-/** The confirmation, progress lines, safety backup and result that these commands share. */
-import { dirname, resolve } from 'node:path'
+/** The confirmation, progress lines and result that these commands share. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Report } from '../../../control-plane/index.ts'
 import { usageError } from '../../../errors/index.ts'
 import { outcomeView } from '../../../resource/index.ts'
 import { type Flag, type Session, toggle } from '../../../verb/index.ts'
-import { saveBackup } from '../backup.ts'
 
 /** Skips the question. */
 export const yesFlag: Flag<boolean> = toggle('do not ask for confirmation', { short: 'y' })
@@ -33,20 +31,6 @@ export async function approve(
   if (!ask) throw usageError('cannot ask for confirmation without a terminal; pass --yes')
   if (/^y(es)?$/i.test((await ask(`${text}Continue? [y/N] `)).trim())) return true
   throw new KeelsonError('CANCELLED', 'nothing was changed')
-}
-
-/** Backs up the cluster state next to the context file, and returns the path. */
-export async function backUpBefore(session: Session, event: string): Promise<string> {
-  const { clock, directory } = session.terminal
-  const { authoritySource } = await session.target()
-  const time = new Date(clock.now()).toISOString().replace(/:|\.\d+/g, '')
-  const path = resolve(
-    authoritySource ? dirname(authoritySource.path) : directory,
-    `before-${event}-${time}.backup`,
-  )
-  await saveBackup(session, path)
-  session.progress.note(`saved the cluster state in ${path}`)
-  return path
 }
 
 /** Prints "SUBJECT OUTCOME". */

@@ -1,0 +1,37 @@
+/** Control plane changes for the `cluster-init` scenario, with its guest `web`. */
+import assert from 'node:assert/strict'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { FreshCluster } from '../fresh-cluster.ts'
+import type { LabHost } from '../index.ts'
+
+function guestBootId({ keelson }: FreshCluster): Promise<string> {
+  return keelson('vm ssh web -- cat /proc/sys/kernel/random/boot_id')
+}
+
+/** Destroys a server's etcd data and replaces its member. The guest must not restart. */
+export async function replaceCoordinator(cluster: FreshCluster, host: LabHost): Promise<void> {
+  const before = await guestBootId(cluster)
+  await host.ok('systemctl stop keelson-etcd; rm -rf /var/lib/keelson-etcd/member')
+  await cluster.keelson(`cluster coordinator replace ${host.name} ssh://${host.name} --yes`)
+  const members = await host.ok(
+    '/usr/local/sbin/keelson-etcdctl --dial-timeout 1m --command-timeout 1m member list',
+  )
+  assert.equal(members.match(/ started, .*false$/gm)?.length, 3, members)
+  assert.equal(await guestBootId(cluster), before)
+}
+
+/** Powers the cluster off, and boots it in reverse order. The guest starts only on request. */
+export async function shutDownAndStart({ keelson, lab }: FreshCluster): Promise<void> {
+  async function countGuests(): Promise<number> {
+    const lists = await Promise.all(lab.hosts.map((host) => host.ok('virsh list --uuid')))
+    return lists.filter((list) => list.trim() !== '').length
+  }
+  await keelson('cluster shutdown --yes')
+  while (lab.hosts.some((host) => host.pid !== undefined)) await delay(5_000)
+  for (const host of lab.hosts.toReversed()) await host.boot()
+  for (const host of lab.hosts)
+    await host.waitFor('test "$(drbdsetup status web-root | grep -c role:Secondary)" = 3')
+  assert.equal(await countGuests(), 0)
+  await keelson('cluster start')
+  assert.equal(await countGuests(), 1)
+}
