@@ -35,6 +35,7 @@ for (const seed of seeds) {
   if (verdict.deadNode) deadNodes++
   losses += verdict.losses
   writes += verdict.writes
+  if (seed % 50 === 0 && !one) process.stderr.write(`reached seed ${seed}\n`)
   if (verdict.problems.length === 0 && !one) continue
   if (one) for (const line of verdict.trace) process.stdout.write(`${line}\n`)
   for (const problem of verdict.problems) process.stdout.write(`  PROBLEM ${problem}\n`)

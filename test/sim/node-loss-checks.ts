@@ -73,6 +73,12 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
   const trusted = replicas.filter((one) => !one.quorumHistory && one.node !== discardingNode)
   if (!trusted.some(({ node }) => survivors.includes(node))) return true
   const { replication } = { ...own, ...own.lastWords }
+  const hasUnsentWrites = survivors.every((node) =>
+    replication?.peers.some((peer) => peer.node === node && peer.outOfSyncBytes > 0),
+  )
+  // Without quorum, writes are acknowledged although no peer has them.
+  if (hasUnsentWrites && replication?.disk === 'UpToDate' && replication.quorum !== false)
+    return true
   const wasInUse =
     replication?.role === 'Primary' || attachments?.some(({ node }) => node === dead.name)
   // The node may not have heard of a replica that is joining or leaving.

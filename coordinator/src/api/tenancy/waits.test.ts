@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { createMissingTenants } from '../../controllers/tenants.ts'
+import type { WritablePipeline } from '../../store/commit/index.ts'
 import { startCluster } from './fixture.ts'
 
 const SHOP = { tenant: 'shop' }
@@ -21,7 +22,8 @@ it('shows a tenant the wait of its operation, without remedies or foreign names'
     since: 1,
     stalled: true,
   }
-  await term.pipeline.append([{ kind: 'operation', id: name, value: { ...operation, waiting } }])
+  const pipeline = term.pipeline as WritablePipeline
+  await pipeline.append([{ kind: 'operation', id: name, value: { ...operation, waiting } }])
 
   for (const [method, request] of [
     ['GetOperation', { name }],

@@ -49,20 +49,28 @@ export const keepsData: CommandCheck = (state, { type }) => {
   }
 }
 
+/** The storage that each node was to have at each generation. */
+const desiredStorage = new WeakMap<StateView, Map<string, string>>()
+
 /** The same, and a node's desired state changes only with its generation. Much slower. */
 export const keepsDataAndNotifiesNodes: CommandCheck = (state, command) => {
   const checkData = keepsData(state, command)
-  const before = state.nodes.sortedIds().map((node) => deriveDesiredState(state, node))
+  const known = desiredStorage.get(state) ?? new Map<string, string>()
+  desiredStorage.set(state, known)
+  function checkNodes(): void {
+    for (const node of state.nodes.sortedIds()) {
+      const { generation, replicas, snapshots } = deriveDesiredState(state, node)
+      const key = `${node} ${generation}`
+      const storage = JSON.stringify([replicas, snapshots])
+      const before = known.get(key) ?? storage
+      if (storage !== before) expect(storage, `${command.type} changes ${node}`).toBe(before)
+      known.set(key, storage)
+    }
+  }
+  if (known.size === 0) checkNodes()
   return () => {
     checkData()
-    for (const { generation, node, replicas, snapshots } of before) {
-      if (!state.nodes.has(node) || state.generations.get(node)?.generation !== generation) continue
-      const after = deriveDesiredState(state, node)
-      expect(
-        JSON.stringify([after.replicas, after.snapshots]),
-        `${command.type} changes ${node}`,
-      ).toBe(JSON.stringify([replicas, snapshots]))
-    }
+    checkNodes()
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * The fault matrix: every kind of operation × step × involved node × fate of that node × cancel ×
- * leader change. `OPERATION_MATRIX=full` runs all of it. By default, faults strike at the first and
+ * leader change. `make operation-matrix` runs all of it. By default, faults strike at the first and
  * last step of each stage, and the leader changes in every other run.
  */
 import { OPERATION_KINDS, type OperationKind } from '@keelson/shared/model'
@@ -24,6 +24,7 @@ import { OPERATION_TYPES } from './types.ts'
 
 const IS_FULL = process.env.OPERATION_MATRIX === 'full'
 const check = IS_FULL ? keepsDataAndNotifiesNodes : keepsData
+const timeout = IS_FULL ? 3_600_000 : 600_000
 const FATES = ['stays offline', 'returns soon', 'returns late', 'is deleted'] as const
 
 /** The store between two steps of an operation. */
@@ -122,7 +123,7 @@ describe.each(OPERATION_KINDS)('%s', (kind) => {
     (one) => [one.variant ?? one.layout ?? 'two replicas', one] as const,
   )
 
-  it.each(named)('survives the loss of any node: %s', { timeout: 600_000 }, async (_, scenario) => {
+  it.each(named)('survives the loss of any node: %s', { timeout }, async (_, scenario) => {
     const failures: string[] = []
     for (const point of await checkpointsOf(kind, scenario))
       for (const fault of faultsAt(point))
