@@ -16,6 +16,8 @@ coordinator:
 
 agent:
   kubeletDir: /var/lib/kubelet
+  # Directories for backup targets, such as /mnt/backups. Every node must mount the same share there.
+  backupDirs: []
   extraArgs: []
 
 layer:

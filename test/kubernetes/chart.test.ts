@@ -55,6 +55,7 @@ it('applies its values', async () => {
   const chart = await render(
     'coordinator.nodes={a,b,c,d,e}',
     'agent.kubeletDir=/var/lib/k0s/kubelet/',
+    'agent.backupDirs={/mnt/backups/}',
     'image.sidecarRegistry=mirror.example,image.pullSecrets={login}',
     'layer.extraArgs={--log-pretty}',
     'settings.text=a: "b"\n---,settings.number=7',
@@ -65,6 +66,11 @@ it('applies its values', async () => {
   for (const port of [2379, 2380, 7443])
     expect(JSON.stringify(coordinators)).toContain(`-4.keelson-coordinator.keelson.svc:${port}`)
   expect(JSON.stringify(chart['PersistentVolume//keelson-coordinator-5'])).toContain('["e"]')
+  const agent = chart['DaemonSet/keelson/keelson-agent'].spec.template.spec
+  expect([agent.volumes.at(-1), agent.containers[0].volumeMounts.at(-1)]).toMatchObject([
+    { name: 'backups-0', hostPath: { path: '/mnt/backups' } },
+    { name: 'backups-0', mountPath: '/mnt/backups' },
+  ])
   const layer = chart['Deployment/keelson-csi/keelson-kubernetes'].spec.template.spec
   expect(layer.imagePullSecrets).toEqual([{ name: 'login' }])
   expect(layer.containers[0].args).toContain('--log-pretty')

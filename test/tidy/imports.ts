@@ -55,10 +55,11 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'nodes/power': ['store/commit', 'kinds'],
   'nodes/forwarding': [],
   'nodes/dispatch': ['store/commit', 'kinds', 'telemetry/metrics-history', 'state'],
-  'store/cluster-backups': ['server/config', 'kinds', 'store'],
+  'store/cluster-backups': ['server/config', 'kinds', 'store', 'store/uploads'],
   controllers: [
     'server/placement-worker',
     'store/cluster-backups',
+    'store/uploads',
     'store/commit',
     'nodes/dispatch',
     'kinds',
@@ -70,6 +71,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'telemetry/metrics': ['api', 'telemetry/findings', 'kinds', 'state', 'store'],
   'server/placement-worker': ['placement', 'state'],
   api: [
+    'store/cluster-backups',
     'server/placement-worker',
     'telemetry/audit',
     'auth/oidc',

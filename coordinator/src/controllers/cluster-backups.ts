@@ -1,14 +1,16 @@
 /** Controller that uploads scheduled backups of the cluster state to their backup targets. */
+import type { UploadStore } from '../store/uploads/index.ts'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Schedule } from '@keelson/shared/model'
-import { awaitsClusterBackup, type CommandFields, requireFound } from '../kinds/index.ts'
-import { uploadClusterBackup } from '../store/cluster-backups/index.ts'
+import { awaitsClusterBackup, type CommandFields, imageFiles, requireFound } from '../kinds/index.ts'
+import { storedImages, uploadClusterBackup } from '../store/cluster-backups/index.ts'
 import type { Store } from '../store/index.ts'
 import type { ScheduleDeps } from './schedules.ts'
 
 /** What the controller needs. */
 export interface ClusterBackupDeps extends ScheduleDeps {
   readonly store: Store
+  readonly uploads?: UploadStore | undefined
 }
 
 type Result = CommandFields<'ReportClusterBackup'>['result']
@@ -31,7 +33,7 @@ export async function backUpCluster(deps: ClusterBackupDeps, signal: AbortSignal
 }
 
 async function upload(
-  { clock, pipeline: { state }, store }: ClusterBackupDeps,
+  { clock, pipeline: { state }, store, uploads }: ClusterBackupDeps,
   { meta, spec, status }: Schedule,
   signal: AbortSignal,
 ): Promise<Result> {
@@ -49,6 +51,7 @@ async function upload(
     target: { ...target.spec, accessKeyId, secretAccessKey },
     recoveryKey,
     retention: spec,
+    images: uploads ? await storedImages(uploads, imageFiles(state)) : [],
     cluster: state.cluster.get('info')!.clusterId,
     schedule: meta.name,
     runStartedAt: status.currentRun!.startedAt,

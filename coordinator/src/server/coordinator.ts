@@ -1,4 +1,5 @@
 /** Starts a coordinator: its leadership terms and its network endpoints. */
+import { openUploads } from '../store/uploads/index.ts'
 import { join } from 'node:path'
 import type { KeelsonError } from '@keelson/shared/errors'
 import { createAuthority } from '@keelson/shared/pki'
@@ -50,6 +51,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     auditRetention: { days: options.auditDays },
     ask,
     readings,
+    uploads: openUploads(join(data.path, 'images')),
     signal: given.signal,
     openStore: async (signal) => commits.watch(await open(signal)),
     createAuthority: (clusterId) =>

@@ -1,5 +1,6 @@
 /** Restores, recovers or migrates the cluster store while no coordinator runs. */
 
+import { restoreImageFiles } from './restore-images.ts'
 import { mkdtempDisposable, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +9,7 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { markRestored } from '../kinds/cluster/recovery/index.ts'
 import { markInterrupted } from '../kinds/index.ts'
 import { RECORD_SCHEMAS, recordKey } from '../state/index.ts'
-import { downloadClusterBackup } from '../store/cluster-backups/index.ts'
+import { downloadClusterBackup, type ImageContent } from '../store/cluster-backups/index.ts'
 import {
   checkOneCluster,
   checkRestored,
@@ -42,17 +43,18 @@ export async function restoreClusterStore(order: RestoreOrder, tell: Tell): Prom
   if (!order.from) return restoreFile(order, tell)
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-restore-'))
   const file = join(directory.path, 'backup')
-  const { cluster, createdAt } = await downloadClusterBackup(order.from, order.file, file)
+  const { cluster, createdAt, images } = await downloadClusterBackup(order.from, order.file, file)
   tell(`downloaded the backup of cluster ${cluster} from ${new Date(createdAt).toISOString()}`)
-  await restoreFile({ ...order, file }, tell)
+  await restoreFile({ ...order, file }, tell, images)
 }
 
-async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Tell): Promise<void> {
+async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Tell, images: readonly ImageContent[] = []): Promise<void> {
   await checkReadable(file)
   const data = await openDataDirectory(dataDirectory)
   try {
     if (etcd) await withEtcd(etcd, (store) => intoEtcd(file, store, data, tell, asRestored))
     else await intoDirectory(file, data, tell, asRestored)
+    for (const warning of await restoreImageFiles(file, data.path, images)) tell(warning)
   } finally {
     await data.close()
   }

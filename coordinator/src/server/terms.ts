@@ -3,6 +3,7 @@
  * the store refuses a transaction, memory may be ahead of it, so the term ends and the next one
  * reloads. There is no networking here, so the simulation runs the same code.
  */
+import type { UploadStore } from '../store/uploads/index.ts'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
@@ -76,6 +77,8 @@ export interface TermsOptions {
   readonly auditRetention?: Partial<AuditRetention>
   /** Stores weeks of metrics history; none by default. */
   readonly readings?: MetricsHistory
+  /** The image files that scheduled cluster backups include; none by default. */
+  readonly uploads?: UploadStore
   /** Runs slow queries; on this thread by default. */
   readonly ask?: RunPlacementQuery
   /** The schema versions for stored records; this release's by default. */
@@ -269,6 +272,7 @@ async function startTerm(
         return [...coordinators, ...registered]
       },
       readings: options.readings,
+      uploads: options.uploads,
       ask: options.ask,
       ...limits,
       onError: (controller, err) => log.warn({ controller, err }, 'controller failed'),

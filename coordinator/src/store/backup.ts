@@ -5,6 +5,7 @@
  * A file is lines of JSON: a header, one line for each record with a CRC-32 of its own, and a
  * trailer with the number of records and a SHA-256 of everything before it. The checksums tell
  * damage from truncation and name the line; plain text can be looked into with any tool.
+ * Version 2 is followed by the contents of the image files that its header lists.
  */
 import { createHash } from 'node:crypto'
 import { createReadStream, existsSync } from 'node:fs'
@@ -22,6 +23,14 @@ import {
   type Store,
 } from './store.ts'
 
+/** An image file that follows the trailer. */
+export interface AppendedFile {
+  /** Tenant UID; empty for the administrator. */
+  readonly owner: string
+  readonly sha256: string
+  readonly sizeBytes: number
+}
+
 /** Facts about a backup file. */
 export interface BackupInfo {
   readonly path: string
@@ -30,7 +39,9 @@ export interface BackupInfo {
   /** When it was made, in milliseconds since the Unix epoch. */
   readonly createdAt: number
   readonly records: number
+  /** Without the appended files. */
   readonly sizeBytes: number
+  readonly files?: readonly AppendedFile[]
 }
 
 interface Header {
@@ -38,10 +49,12 @@ interface Header {
   readonly version: number
   readonly clusterRevision: number
   readonly createdAt: number
+  readonly files?: readonly AppendedFile[]
 }
 
 const FORMAT = 'keelson-backup'
-const VERSION = 1
+/** A backup without files has version 1, which earlier releases can read. */
+const VERSION = 2
 // Present from the first to the last transaction of a restore, and in a store that was retired.
 const CLOSED_KEY = 'restore/incomplete'
 
@@ -49,14 +62,15 @@ const CLOSED_KEY = 'restore/incomplete'
  * Writes a snapshot of `store` to a new file at `path` (mode 0600, for it holds secrets) while the
  * store goes on. The file appears when it is complete and durable. Raises ALREADY_EXISTS if there
  * is a file, RESOURCE_EXHAUSTED or UNAVAILABLE if it cannot be written, and what `range` raises.
+ * The caller appends the contents of `files`.
  */
-export async function writeBackup(store: Store, path: string, clock: Clock): Promise<BackupInfo> {
+export async function writeBackup(store: Store, path: string, clock: Clock, files: readonly AppendedFile[] = []): Promise<BackupInfo> {
   if (existsSync(path)) throw new KeelsonError('ALREADY_EXISTS', `${path} exists already`)
   const partial = `${path}.partial`
   try {
     const file = await open(partial, 'w', 0o600)
     try {
-      const info = await writeLines(store, file, clock)
+      const info = await writeLines(store, file, clock, files)
       await file.sync()
       await rename(partial, path)
       await syncDirectory(dirname(path))
@@ -75,6 +89,7 @@ async function writeLines(
   store: Store,
   file: FileHandle,
   clock: Clock,
+  files: readonly AppendedFile[],
 ): Promise<Omit<BackupInfo, 'path'>> {
   const hash = createHash('sha256')
   const createdAt = clock.now()
@@ -90,8 +105,8 @@ async function writeLines(
   for await (const page of store.range('')) {
     if (clusterRevision === undefined) {
       clusterRevision = page.revision
-      const header: Header = { format: FORMAT, version: VERSION, clusterRevision, createdAt }
-      await write([header])
+      const header: Header = { format: FORMAT, version: 1, clusterRevision, createdAt }
+      await write([files.length > 0 ? { ...header, version: VERSION, files } : header])
     }
     await write(page.records.map((record) => ({ ...record, crc32: checksum(record) })))
     records += page.records.length
@@ -219,6 +234,7 @@ async function* readBackup(path: string): AsyncGenerator<KeyValue | BackupInfo> 
       yield { key: value.key, value: value.value, modRevision: value.modRevision }
     } else throw damagedLine(path, line, 'fails its checksum')
     if (!trailer) hash.update(bytes)
+    else if (header.files) break
   }
   if (!header || !trailer) throw damagedLine(path, line + 1, 'is missing: the file is truncated')
   if (trailer.records !== records)
@@ -229,8 +245,8 @@ async function* readBackup(path: string): AsyncGenerator<KeyValue | BackupInfo> 
     )
   if (trailer.sha256 !== hash.digest('hex'))
     throw damagedLine(path, line, 'has a checksum that does not match the preceding lines')
-  const { clusterRevision, createdAt } = header
-  yield { path, clusterRevision, createdAt, records, sizeBytes }
+  const { clusterRevision, createdAt, files } = header
+  yield { path, clusterRevision, createdAt, records, sizeBytes, ...(files && { files }) }
 }
 
 /** Longer than any line of ours: a record, with every character of it escaped. */

@@ -11,6 +11,7 @@ import { inTenant, runForEachResource, tenantFlag } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
 import {
+  choice,
   defineVerb,
   labels,
   mutationFlags,
@@ -39,6 +40,8 @@ export const restore = defineVerb({
     to: text('name', "name of the new volume or VM (default: the source's name)"),
     disk: text('name', 'restore only this disk of a VM, to a volume'),
     all: toggle('restore every missing VM and volume'),
+    includeDeleted: toggle('with --all, also restore VMs and volumes that were deleted'),
+    prefer: choice(['vm', 'volume'], "with --all, the backup to use for a VM's disk that has a newer one of its own"),
     start: toggle('start a restored VM, unless it was stopped when it was backed up'),
     class: copyFlags.class,
     pool: text('name', 'pool of the new volumes', { complete: 'pool' }),
@@ -56,9 +59,10 @@ export const restore = defineVerb({
   async run({ args: { name }, flags, session }) {
     if (flags.all === (name !== undefined)) throw usageError('name a backup, or pass --all')
     if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --to and --disk')
+    if (!flags.all && (flags.includeDeleted || flags.prefer)) throw usageError('--include-deleted and --prefer need --all')
     const names =
       name === undefined
-        ? await backupsOfMissing(session, flags.tenant)
+        ? await backupsOfMissing(session, flags, flags.tenant)
         : [inTenant(flags.tenant, name)]
     const request = {
       name: flags.to ?? '',

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { exists, syncDirectory } from '@keelson/shared/exec'
 import { duration, exactSize } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, type Session, streamEnd, toggle } from '../../verb/index.ts'
+import { argument, defineVerb, negatable, type Session, streamEnd, toggle } from '../../verb/index.ts'
 
 /** `cluster backup`. */
 export const backup = defineVerb({
@@ -17,15 +17,15 @@ export const backup = defineVerb({
     "complete and synced. It contains the cluster's private keys, so only its owner can read " +
     'it.',
   args: { file: argument('file to write', 'file') },
-  flags: { force: toggle('replace the file if it exists') },
+  flags: { force: toggle('replace the file if it exists'), images: negatable('leave out the files of uploaded images') },
   examples: ['cluster backup keelson.backup', 'cluster backup nightly.backup --force'],
-  async run({ args: { file }, flags: { force }, session }) {
+  async run({ args: { file }, flags: { force, images }, session }) {
     const path = resolve(session.terminal.directory, file)
     if (!force && (await exists(path)))
       throw new KeelsonError('ALREADY_EXISTS', `${file} exists`, {
         details: ['use --force to overwrite the file'],
       })
-    const { sizeBytes, resourceVersion } = await saveBackup(session, file)
+    const { sizeBytes, resourceVersion } = await saveBackup(session, file, images)
     const json = {
       file: path,
       sizeBytes: String(sizeBytes),
@@ -37,11 +37,11 @@ export const backup = defineVerb({
 })
 
 /** Writes a backup of the cluster state. The file appears only when it is complete. */
-export async function saveBackup(session: Session, file: string): ReturnType<typeof receive> {
+export async function saveBackup(session: Session, file: string, includeImages: boolean = false): ReturnType<typeof receive> {
   const path = resolve(session.terminal.directory, file)
   const partial = `${path}.partial`
   try {
-    const received = await receive(session, partial)
+    const received = await receive(session, partial, includeImages)
     await rename(partial, path)
     await syncDirectory(dirname(path))
     return received
@@ -56,6 +56,7 @@ export async function saveBackup(session: Session, file: string): ReturnType<typ
 async function receive(
   session: Session,
   path: string,
+  includeImages: boolean,
 ): Promise<{ readonly sizeBytes: number; readonly resourceVersion: bigint }> {
   const client = await session.client()
   const { progress } = session
@@ -65,7 +66,7 @@ async function receive(
   let sizeBytes = 0
   let resourceVersion = 0n
   try {
-    for await (const piece of client.stream(ClusterServiceService.backupCluster, {}, end)) {
+    for await (const piece of client.stream(ClusterServiceService.backupCluster, { includeImages }, end)) {
       await file.appendFile(piece.data)
       sizeBytes += piece.data.length
       resourceVersion = piece.resourceVersion

@@ -1,5 +1,8 @@
 /** The method of ClusterService that backs up the store. */
 
+import type { UploadStore } from '../../store/uploads/index.ts'
+import { imageFiles } from '../../kinds/index.ts'
+import { storedImages } from '../../store/cluster-backups/index.ts'
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -16,9 +19,10 @@ const BACKUP_PIECE_BYTES = 512 * 1024
 export function backupHandlers(
   current: CurrentTerm,
   clock: Clock,
+  uploads: UploadStore,
 ): Pick<ServiceHandlers<typeof ClusterServiceService>, 'backupCluster'> {
   return {
-    async *backupCluster(_request, context) {
+    async *backupCluster({ includeImages }, context) {
       const actor = requireWriteAccess(context)
       const { admission, pipeline, store } = current()
       // The file is private (0600, own directory) and goes when the client has it or is gone.
@@ -27,7 +31,9 @@ export function backupHandlers(
         // The recorded time promises that the backup has every earlier change.
         const stamp = admission.stamp(actor)
         await pipeline.settled()
-        const info = await writeBackup(store, join(directory, 'backup'), clock)
+        const images = includeImages ? await storedImages(uploads, imageFiles(pipeline.state)) : []
+        const appended = images.map((image) => image.file)
+        const info = await writeBackup(store, join(directory, 'backup'), clock, appended)
         await using file = await open(info.path)
         for (;;) {
           const { bytesRead, buffer } = await file.read({
@@ -39,6 +45,9 @@ export function backupHandlers(
             resourceVersion: BigInt(info.clusterRevision),
           }
         }
+        for (const { read } of images)
+          for await (const data of read())
+            yield { data: Buffer.from(data), resourceVersion: BigInt(info.clusterRevision) }
         const done = admission.plain('RecordBackup', actor, { revision: info.clusterRevision })
         // The backup is valid even if recording it fails.
         await pipeline.submit({ ...done, stamp }).catch(() => undefined)

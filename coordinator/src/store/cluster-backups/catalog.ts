@@ -2,8 +2,10 @@
  * Lists and fetches the cluster backups in a backup target, and marks new ones complete. Their
  * layout is a stored format. Each backup is two restic snapshots: the file of `cluster backup`, and
  * a marker that is stored once the file has been read back. A killed upload can leave a truncated
- * file, so only files with a marker count.
+ * file, so only files with a marker count. Image files are snapshots of their own, which the
+ * backups of a schedule share.
  */
+import type { AppendedFile } from '../index.ts'
 import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import type { Repository, ResticSnapshot } from '@keelson/shared/restic'
@@ -12,6 +14,8 @@ import type { Repository, ResticSnapshot } from '@keelson/shared/restic'
 export const STATE_REPOSITORY = 'cluster-state'
 /** The name of the backup file in its snapshot. */
 export const STATE_FILE = 'keelson.backup'
+/** The name of an image file in its snapshot. */
+export const IMAGE_FILE = 'image'
 
 const MARKER_FILE = 'complete.json'
 
@@ -24,11 +28,13 @@ export interface ClusterBackup {
   /** Start of the schedule's run, which identifies the run. */
   readonly runStartedAt: number
   readonly createdAt: number
+  /** Later than that of every earlier backup, even if the clock was set back. */
+  readonly orderedAt: number
   readonly revision: number
 }
 
 /** The value of a "key=value" tag; empty if the snapshot has none. */
-export function tagOf({ tags }: ResticSnapshot, key: keyof ClusterBackup): string {
+export function tagOf({ tags }: ResticSnapshot, key: keyof ClusterBackup | keyof AppendedFile | 'imageOf'): string {
   return tags.find((tag) => tag.startsWith(`${key}=`))?.slice(key.length + 1) ?? ''
 }
 
@@ -43,9 +49,25 @@ export function completeBackups(snapshots: readonly ResticSnapshot[]): ClusterBa
       schedule: tagOf(marker, 'schedule'),
       runStartedAt: Number(tagOf(marker, 'runStartedAt')),
       createdAt: Number(tagOf(marker, 'createdAt')),
+      orderedAt: Number(tagOf(marker, 'orderedAt') || tagOf(marker, 'createdAt')),
       revision: Number(tagOf(marker, 'revision')),
     }))
-    .sort((a, b) => b.createdAt - a.createdAt)
+    .sort((a, b) => b.orderedAt - a.orderedAt)
+}
+
+/** The snapshots with the image files of the backups with these IDs. */
+export function imagesOf(snapshots: readonly ResticSnapshot[], backups: readonly string[]): ResticSnapshot[] {
+  const tags = new Set(snapshots.filter(({ id }) => backups.includes(id)).flatMap((one) => one.tags))
+  return snapshots.filter(({ id }) => tags.has(`needs=${id}`))
+}
+
+/** The image file in a snapshot. */
+export function imageFileIn(snapshot: ResticSnapshot): AppendedFile {
+  return {
+    owner: tagOf(snapshot, 'owner'),
+    sha256: tagOf(snapshot, 'sha256'),
+    sizeBytes: Number(tagOf(snapshot, 'sizeBytes')),
+  }
 }
 
 /** Stores the marker of a backup. */

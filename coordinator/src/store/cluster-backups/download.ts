@@ -1,4 +1,5 @@
 /** Reads cluster backups from a target, without a running cluster. */
+import type { ImageContent } from './image-files.ts'
 import { readFile } from 'node:fs/promises'
 import {
   parseRecoveryKey,
@@ -6,13 +7,14 @@ import {
   repositoryAccess,
 } from '@keelson/shared/backup-format'
 import { KeelsonError } from '@keelson/shared/errors'
-import { openRepository, type Repository } from '@keelson/shared/restic'
+import { openRepository, type Repository, type ResticSnapshot } from '@keelson/shared/restic'
 import { decodeText } from '@keelson/shared/text'
 import type { TargetOptions } from '../../server/config/index.ts'
-import { type ClusterBackup, completeBackups, fetchStateFile, STATE_REPOSITORY } from './catalog.ts'
+import { type ClusterBackup, completeBackups, fetchStateFile, IMAGE_FILE, imageFileIn, imagesOf, STATE_REPOSITORY } from './catalog.ts'
 
 interface Catalog {
   readonly repository: Repository
+  readonly snapshots: readonly ResticSnapshot[]
   /** Newest first, and never empty. */
   readonly backups: readonly ClusterBackup[]
 }
@@ -32,8 +34,9 @@ async function openCatalog(options: TargetOptions): Promise<Catalog> {
   const access = repositoryAccess(await readSecret(keyFile, parseRecoveryKey), STATE_REPOSITORY)
   const credentials = credentialsFile ? await readSecret(credentialsFile, parseS3Credentials) : {}
   const repository = openRepository({ location, region, ...credentials }, access)
-  const backups = (await repository.exists()) ? completeBackups(await repository.snapshots()) : []
-  if (backups.length > 0) return { repository, backups }
+  const snapshots = (await repository.exists()) ? await repository.snapshots() : []
+  const backups = completeBackups(snapshots)
+  if (backups.length > 0) return { repository, snapshots, backups }
   throw new KeelsonError('NOT_FOUND', `${location} has no backup of the cluster state`, {
     details: ['check the location; only a schedule with --action cluster-backup stores one'],
   })
@@ -62,11 +65,15 @@ export async function downloadClusterBackup(
   options: TargetOptions,
   wanted: string,
   path: string,
-): Promise<ClusterBackup> {
-  const { backups, repository } = await openCatalog(options)
+): Promise<ClusterBackup & { readonly images: readonly ImageContent[] }> {
+  const { backups, repository, snapshots } = await openCatalog(options)
   const backup = wanted === 'latest' ? latestOf(backups) : findBackup(backups, wanted)
   await fetchStateFile(repository, backup.id, path)
-  return backup
+  const images = imagesOf(snapshots, [backup.id]).map((snapshot) => ({
+    file: imageFileIn(snapshot),
+    read: () => repository.read(snapshot.id, IMAGE_FILE),
+  }))
+  return { ...backup, images }
 }
 
 function latestOf(backups: readonly ClusterBackup[]): ClusterBackup {

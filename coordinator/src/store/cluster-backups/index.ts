@@ -3,3 +3,4 @@
  */
 export { downloadClusterBackup, printClusterBackups } from './download.ts'
 export { type ClusterBackupJob, uploadClusterBackup } from './upload.ts'
+export * from './image-files.ts'

@@ -1,11 +1,13 @@
 /** Stores the cluster state in a backup target, and applies a schedule's retention rules. */
+import { sameData } from '@keelson/shared/model'
+import type { ImageContent } from './image-files.ts'
 import { createReadStream } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
 import type { BackupTargetAccess } from '@keelson/shared/node-items'
-import { BackupError, listTarget, openRepository, type Repository } from '@keelson/shared/restic'
+import { BackupError, listTarget, openRepository, type Repository, inspectRepository, pruneDespiteDamage, repairRepository, type ResticSnapshot } from '@keelson/shared/restic'
 import type { Clock } from '@keelson/shared/runtime'
 import { expiredPoints, type Retention } from '../../kinds/index.ts'
 import { type Store, verifyBackup, writeBackup } from '../index.ts'
@@ -13,6 +15,7 @@ import {
   type ClusterBackup,
   completeBackups,
   fetchStateFile,
+  IMAGE_FILE, imageFileIn, imagesOf,
   markComplete,
   STATE_FILE,
   STATE_REPOSITORY,
@@ -28,31 +31,58 @@ export interface ClusterBackupJob
   readonly target: BackupTargetAccess
   readonly recoveryKey: string
   readonly retention: Retention
+  readonly images?: readonly ImageContent[]
 }
 
 /** Repeating a job, as after a leader change, returns the backup that it already stored. */
 export async function uploadClusterBackup(job: ClusterBackupJob): Promise<ClusterBackup> {
   const repository = await prepareRepository(job)
-  const snapshots = (await repository.snapshots()).filter(
-    (one) => tagOf(one, 'cluster') === job.cluster && tagOf(one, 'schedule') === job.schedule,
-  )
-  const earlier = completeBackups(snapshots)
-  const backup =
-    earlier.find(({ runStartedAt }) => runStartedAt === job.runStartedAt) ??
-    (await storeState(repository, job))
-  const points = [...new Set([backup, ...earlier])].map(({ createdAt, id }) => ({
-    id,
-    createdAt,
-    health: 'Good' as const,
-  }))
-  const kept = new Set(points.map(({ id }) => id))
-  for (const { id } of expiredPoints(points, job.retention)) kept.delete(id)
-  const unneeded = snapshots.filter((one) => !kept.has(tagOf(one, 'id') || one.id))
+  const isNew = (await listTarget(job.target, `${STATE_REPOSITORY}/index`, job.signal)).length === 0
+  const hasDamage = !isNew && (await repairRepository(repository, 'Sample'))
+  const damage = hasDamage ? await inspectRepository(repository, 'Sample') : undefined
+  const all = await repository.snapshots()
+  const own = all.filter((one) => isOfSchedule(one, job))
+  // A damaged backup must not count toward the retention rules.
+  const intact = own.filter(({ id }) => !damage?.defects.has(id))
+  const earlier = completeBackups(intact)
+  const repeated = earlier.find(({ runStartedAt }) => runStartedAt === job.runStartedAt)
+  const images = repeated ? [] : await storeImages(repository, job, intact)
+  const newest = completeBackups(all).find(({ cluster }) => cluster === job.cluster)
+  const backup = repeated ?? (await storeState(repository, job, images, newest))
+  const points = [...new Set([backup, ...earlier])].map((one) => ({ ...one, health: 'Good' as const }))
+  const expired = expiredPoints(points, job.retention, job.clock.now())
+  const backups = points.filter((point) => !expired.includes(point)).map(({ id }) => id)
+  const kept = new Set([...backups, ...images, ...imagesOf(intact, backups).map(({ id }) => id)])
+  const unneeded = own.filter((one) => !kept.has(tagOf(one, 'id') || one.id))
   if (unneeded.length > 0) {
     await repository.forget(unneeded.map(({ id }) => id))
-    await repository.prune()
+    await pruneDespiteDamage(repository)
   }
   return backup
+}
+
+/** Images have a tag of their own, because earlier releases would take them for failed uploads. */
+function isOfSchedule(snapshot: ResticSnapshot, { cluster, schedule }: ClusterBackupJob): boolean {
+  if (snapshot.file === IMAGE_FILE) return tagOf(snapshot, 'imageOf') === `${cluster}/${schedule}`
+  return tagOf(snapshot, 'cluster') === cluster && tagOf(snapshot, 'schedule') === schedule
+}
+
+/** Returns their snapshot IDs. Only a file that a complete backup names is known to be whole. */
+async function storeImages(
+  repository: Repository,
+  { cluster, images = [], schedule }: ClusterBackupJob,
+  snapshots: readonly ResticSnapshot[],
+): Promise<string[]> {
+  const complete = completeBackups(snapshots).map(({ id }) => id)
+  const stored = imagesOf(snapshots, complete)
+  const ids: string[] = []
+  for (const { file, read } of images) {
+    const fields = Object.entries({ ...file, imageOf: `${cluster}/${schedule}` })
+    const tags = fields.map(([key, value]) => `${key}=${value}`)
+    const known = stored.find((one) => sameData(imageFileIn(one), file))
+    ids.push(known?.id ?? (await repository.store(IMAGE_FILE, read(), tags)))
+  }
+  return ids
 }
 
 async function prepareRepository(job: ClusterBackupJob): Promise<Repository> {
@@ -69,7 +99,7 @@ async function prepareRepository(job: ClusterBackupJob): Promise<Repository> {
   return repository
 }
 
-async function storeState(repository: Repository, job: ClusterBackupJob): Promise<ClusterBackup> {
+async function storeState(repository: Repository, job: ClusterBackupJob, images: readonly string[], previous: ClusterBackup | undefined): Promise<ClusterBackup> {
   const { clock, cluster, runStartedAt, schedule, store } = job
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-backup-'))
   const { path } = await writeBackup(store, join(directory.path, STATE_FILE), clock)
@@ -77,10 +107,12 @@ async function storeState(repository: Repository, job: ClusterBackupJob): Promis
   const id = await repository.store(STATE_FILE, file, [
     `cluster=${cluster}`,
     `schedule=${schedule}`,
+    ...images.map((image) => `needs=${image}`),
   ])
   await fetchStateFile(repository, id, path)
   const { clusterRevision: revision, createdAt } = await verifyBackup(path)
-  const backup: ClusterBackup = { id, cluster, schedule, runStartedAt, createdAt, revision }
+  const orderedAt = Math.max(createdAt, (previous?.orderedAt ?? 0) + 1)
+  const backup: ClusterBackup = { id, cluster, schedule, runStartedAt, createdAt, orderedAt, revision }
   await markComplete(repository, backup)
   return backup
 }

@@ -39,7 +39,7 @@ export function manifestOf(backup: BackupRecord, chains: readonly Chain[]): Back
       sizeBytes,
       layers: chains[index]!,
     })),
-    record: { ...source, backupLabels: meta.labels },
+    record: { ...source, backupLabels: meta.labels, orderedAt: status.orderedAt },
   }
 }
 
@@ -55,7 +55,7 @@ export function importBackup(
   repository: string,
   { createdAt, disks, name, record, uid }: BackupManifest,
 ): void {
-  const { backupLabels = {}, ...source } = record
+  const { backupLabels = {}, orderedAt, ...source } = record
   const saved = sourceOf({ source })
   const { uid: sourceUid, vm, volumes } = saved
   const tenant = isOfDeletedTenant(draft.state, saved, createdAt) ? '' : saved.tenant
@@ -88,6 +88,7 @@ export function importBackup(
       })),
       completedAt: createdAt,
       damaged: false,
+      ...(typeof orderedAt === 'number' && { orderedAt }),
     },
     repository,
     source,
