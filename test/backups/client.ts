@@ -64,7 +64,7 @@ export const tasks = {
       record,
     },
   }),
-  restore: (backup: string, volumeUid: string): BackupTask => ({
+  restore: (backup: string, volumeUid: string): BackupTask<'Restore'> => ({
     type: 'Restore',
     repository: REPOSITORY,
     backup,

@@ -1,6 +1,6 @@
 /** Backup jobs with real restic and a directory target, when something goes wrong. */
 import { globSync, statSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MAX_LAYERS } from '@keelson/shared/backup-format'
@@ -14,6 +14,7 @@ import {
   expect,
   it,
   onTestFinished,
+  vi,
 } from 'vitest'
 import {
   createFileHarness,
@@ -90,6 +91,29 @@ describe('a target', () => {
     expect(files('data/*/*')).toEqual([])
   })
 
+  it('that is full to the last byte deletes with its reserve, but only for its writer', async () => {
+    const writer = createClient(node, { location, writer: 'one' })
+    await writer.ok(tasks.check())
+    await expect(writeFile(join(location, 'other'), Buffer.alloc(16 * MiB))).rejects.toThrow(
+      'ENOSPC',
+    )
+    expect((await writer.ok(tasks.check())).writeError).toContain('is full')
+    const { status } = await createClient(node, { location, writer: 'two' }).run(
+      tasks.delete('first'),
+    )
+    expect(status).toEqual({ failure: 'Denied', otherWriter: 'one' })
+    await writer.ok(tasks.delete('first'))
+    expect(files('data/*/*')).toEqual([])
+  })
+
+  it("inside the agent's container is neither created nor written", async () => {
+    vi.stubEnv('KEELSON_CONTAINER', '1')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const created = await createClient(node, { location: join(location, 'new') }).run(tasks.check())
+    for (const { message } of [created, await client.run(tasks.upload('first', SIZE))])
+      expect(message).toContain("inside the agent's container")
+  })
+
   it('that is read-only restores', async () => {
     await runTool('mount', '-o', 'remount,ro', location)
     expect(await client.restore('first', SIZE)).toBe(checksum)
@@ -114,6 +138,7 @@ describe('a target', () => {
     expect((await client.run(tasks.check('f'.repeat(64)))).status.failure).toBe('WrongKey')
     expect(await client.ok({ ...tasks.scan(), dataKey: 'wrong' })).toEqual({
       found: [],
+      health: [expect.objectContaining({ intact: [], error: expect.any(String) })],
       problems: [expect.stringContaining('recovery key does not open')],
     })
     expect(await client.ok(tasks.check())).toEqual({ repositories: 1 })
@@ -148,7 +173,7 @@ describe('a target', () => {
 })
 
 describe('damage', () => {
-  it('in a pack fails only the backups that need it, and can be repaired', async () => {
+  it('in a pack fails only the backups that need it, and the next backup repairs it', async () => {
     await node.write(0, 2 * MiB, 'second')
     await client.backUp('second', SIZE, first)
     const pack = files('data/*/*').sort((a, b) => statSync(b).size - statSync(a).size)[0]!
@@ -158,18 +183,18 @@ describe('damage', () => {
       expect(await client.run(task)).toMatchObject({ status: { failure: 'Damaged' } })
     expect(await client.restore('first', SIZE)).toBe(checksum)
 
-    await rm(pack)
-    const environment = [
-      `RESTIC_PASSWORD=${REPOSITORY.password}`,
-      `RESTIC_REPOSITORY=${join(location, REPOSITORY.name)}`,
-    ]
-    await runTool('env', ...environment, 'restic', '--no-cache', 'rebuild-index')
-    expect(await client.run(tasks.verify('second'))).toMatchObject({
-      status: { failure: 'Damaged' },
-    })
     await client.backUp('third', SIZE)
+    expect(files('corrupt-*')).toHaveLength(1)
     await client.ok(tasks.delete('second'))
     expect(await client.restore('third', SIZE)).toBe(await node.checksum(SOURCE, SIZE))
+  })
+
+  it("in a pack's header loses none of its data in the repair", async () => {
+    const pack = files('data/*/*').sort((a, b) => statSync(b).size - statSync(a).size)[0]!
+    await truncate(pack, statSync(pack).size - 8)
+    await client.backUp('second', SIZE, first)
+    expect(files('corrupt-*')).toHaveLength(1)
+    expect(await client.restore('first', SIZE)).toBe(checksum)
   })
 
   it('by a lost layer unlists the backup and starts a new chain', async () => {
@@ -271,6 +296,12 @@ describe('a restore', () => {
     const inUse = await node.checksum(SOURCE, SIZE)
     await runAgent()
     expect(await node.checksum(SOURCE, SIZE)).toBe(inUse)
+  })
+
+  it('to a zeroed volume reads back only what it wrote', async () => {
+    await node.ensureVolume('new', SIZE)
+    const { totalBytes } = await client.ok({ ...tasks.restore('first', 'new'), isZeroed: true })
+    expect([totalBytes, await node.checksum('new', SIZE)]).toEqual([MiB, checksum])
   })
 
   it('refuses a volume that is too small or in use', async () => {

@@ -1,5 +1,5 @@
 /** Backups of reflink file pools to a real S3 server. */
-import { listTarget } from '@keelson/shared/restic'
+import { listFiles, listTarget } from '@keelson/shared/restic'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
 import {
@@ -47,6 +47,23 @@ it('initializes a target after an interrupted initialization', async () => {
   await s3.put(`new/keelson/keys/${leftover}`, Buffer.from('{}'))
   expect(await createClient(node, target).ok(tasks.check())).toEqual({ repositories: 0 })
   expect(await listTarget(target, 'keelson/keys')).not.toContain(leftover)
+})
+
+it('names its writer, and sets a corrupt pack aside before the next backup', async () => {
+  const target = { ...s3.target('repair'), writer: 'one' }
+  await seedTarget((path, data) => s3.put(`repair/${path}`, data))
+  const client = createClient(node, target)
+  expect(await client.ok(tasks.check())).toEqual({ repositories: 1 })
+  expect(await listTarget(target, 'keelson')).toContain('writer-one')
+  await node.write(0, 2 ** 20, 'data')
+  await node.snapshot('partial')
+  await client.ok(tasks.upload('partial', 2 ** 20))
+  const packs = await listFiles(target, `${REPOSITORY.name}/data`)
+  const [id, sizeBytes] = [...packs].sort((a, b) => b[1] - a[1])[0]!
+  await s3.put(`repair/${REPOSITORY.name}/data/${id.slice(0, 2)}/${id}`, Buffer.alloc(sizeBytes))
+  await client.backUp('next', 2 ** 20)
+  await client.ok(tasks.verify('next'))
+  expect(await listTarget(target, REPOSITORY.name)).toContain(`corrupt-${id}`)
 })
 
 it('lists more names than fit in one response', async () => {

@@ -1,6 +1,6 @@
 /** Backups of a file pool on XFS to a directory, compared with restic over the whole device. */
 import { randomFillSync, randomUUID } from 'node:crypto'
-import { cp, mkdtemp, open, readFile, rm } from 'node:fs/promises'
+import { cp, mkdtemp, mkdtempDisposable, open, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'
@@ -11,7 +11,7 @@ import {
   mountTestFilesystem,
   runTool,
 } from '../../agent/src/storage/pools/file/testing.ts'
-import { REPOSITORY, type TestBackup, tasks } from '../backups/client.ts'
+import { REPOSITORY, seedDirectory, type TestBackup, tasks } from '../backups/client.ts'
 import type { JobOutcome } from '../backups/job-main.ts'
 import { createTestNode, SOURCE, spawnJob, type TestNode } from '../backups/node.ts'
 import { startUsage, type Usage } from '../backups/usage.ts'
@@ -19,6 +19,7 @@ import { installTools } from '../suites/packages.ts'
 import type { Note } from './figures.ts'
 
 const GiB = 2 ** 30
+const EXTENTS = 64
 const PIECE_BYTES = 65_536
 /** The rest of a volume compresses away, which keeps the repositories small. */
 const RANDOM_BYTES = GiB / 2
@@ -51,7 +52,8 @@ interface Volume extends AsyncDisposable {
 /** Needs free disk space of the largest volume size plus 3 GiB. */
 export async function benchBackups(note: Note): Promise<void> {
   installTools(['test/bench/backups'])
-  for (const gib of (process.env.BENCH_GIB ?? '1,10').split(',').map(Number)) {
+  await measureSparseRestore(note)
+  for (const gib of (process.env.BENCH_GIB ?? '1,10').split(',').map(Number).filter(Boolean)) {
     const bench: Bench = {
       sizeBytes: gib * GiB,
       location: await mkdtemp(join(tmpdir(), 'keelson-bench-backups-')),
@@ -64,6 +66,34 @@ export async function benchBackups(note: Note): Promise<void> {
       await rm(bench.location, { recursive: true })
     }
   }
+}
+
+/** Both volumes hold 1 GiB, in 64 evenly spaced extents. */
+async function measureSparseRestore(note: Note): Promise<void> {
+  async function restore(sizeBytes: number): Promise<Usage> {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-bench-backups-'))
+    const bench: Bench = { sizeBytes, location: directory.path, note }
+    await seedDirectory(bench.location)
+    await using volume = await createVolume(bench)
+    await writeExtents(bench, volume)
+    await backUp(bench, volume, 'full')
+    await volume.node.ensureVolume('new', sizeBytes)
+    return await runJob(bench, volume, { ...tasks.restore('full', 'new'), isZeroed: true })
+  }
+  const full = await restore(GiB)
+  const sparse = await restore(1024 * GiB)
+  const name = 'backups: restore of 1 GiB in a 1 TiB volume'
+  const time = { unit: 's', better: 'lower' } as const
+  note({ ...time, name: `${name}, time`, value: sparse.seconds, peer: full.seconds, goal: 2 })
+  note({ ...time, name: `${name}, CPU time`, value: sparse.cpuSeconds, peer: full.cpuSeconds })
+}
+
+async function writeExtents({ sizeBytes }: Bench, { device }: Volume): Promise<void> {
+  const extent = Buffer.alloc(GiB / EXTENTS, 'x')
+  await using file = await open(device, 'r+')
+  for (let offset = 0; offset < sizeBytes; offset += sizeBytes / EXTENTS)
+    await file.write(randomFillSync(extent, 0, extent.length / 2), 0, extent.length, offset)
+  await file.sync()
 }
 
 async function measureBackups(bench: Bench): Promise<void> {
@@ -181,7 +211,7 @@ async function writePieces(
 }
 
 async function createVolume({ sizeBytes }: Bench): Promise<Volume> {
-  const xfs = await mountTestFilesystem('xfs', 512, sizeBytes + GiB)
+  const xfs = await mountTestFilesystem('xfs', 512, sizeBytes + 2 * GiB)
   const disk = basename(await runTool('findmnt', '--noheadings', '--output=SOURCE', xfs.directory))
   const node = await createTestNode(await createFileHarness(xfs.directory, 'FILE_THIN'))
   await node.ensureVolume(SOURCE, sizeBytes)

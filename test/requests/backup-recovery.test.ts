@@ -71,6 +71,7 @@ describe('an empty cluster', () => {
       }
     }
     expect(essentials(fresh)).toEqual(essentials(cluster))
+    await fresh.run('ScanBackupTarget', { name: 'nas', takeOver: true })
     await fresh.run('CreateBackup', { name: 'c', virtualMachine: 'web' }, 'shop')
     expect([fresh.status('shop/c')?.phase, fresh.problems]).toEqual(['Ready', []])
   })

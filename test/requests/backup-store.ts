@@ -6,6 +6,7 @@ import {
   type BackupTask,
   decodeItem,
   type ItemPart,
+  type ItemSpec,
 } from '@keelson/shared/node-items'
 
 type Status = ItemPart<'backupJob', 'status'>
@@ -18,6 +19,8 @@ export interface BackupStore {
   readonly log: { readonly node: string; readonly task: BackupTask }[]
   /** Jobs of these types fail, or stay pending. */
   readonly faults: Map<BackupTask['type'], BackupFailure | 'Hang'>
+  /** The repositories whose source is recorded as deleted. */
+  readonly deleted: Set<string>
   /** Runs a node's new jobs; returns whether there were any. */
   run(node: string, desired: DesiredState): boolean
   report(desired: DesiredState): readonly ObservedItem[]
@@ -32,20 +35,37 @@ export function createBackupStore(): BackupStore {
   const log: BackupStore['log'] = []
   const faults: BackupStore['faults'] = new Map()
   const results = new Map<string, Status>()
+  const deleted = new Set<string>()
+  let writer: string | undefined
   let password: string | undefined
 
-  function perform(task: BackupTask, desired: DesiredState): Status {
+  function health(): Status['health'] {
+    const groups = Map.groupBy(manifests.values(), ({ repository }) => repository)
+    return Array.from(groups, ([repository, backups]) => ({
+      repository,
+      intact: backups.map(({ manifest }) => manifest.uid),
+      damaged: [],
+      isSourceDeleted: deleted.has(repository),
+    }))
+  }
+
+  function perform({ target, task }: ItemSpec<'backupJob'>, desired: DesiredState): Status {
+    if (task.type === 'Check' && (task.takeOver || !writer)) writer = target.writer
+    const otherWriter = target.writer && target.writer !== writer ? writer : undefined
     switch (task.type) {
       case 'Check':
         password ??= task.repository.password
         if (password !== task.repository.password) return { failure: 'WrongKey' }
-        return { repositories: manifests.size }
+        for (const [name, isDeleted] of Object.entries(task.deletedSources ?? {}))
+          deleted[isDeleted ? 'add' : 'delete'](name)
+        return { repositories: manifests.size, otherWriter, writeError: otherWriter && 'Denied' }
       case 'Scan': {
         const unknown = [...manifests.keys()].filter((uid) => !task.known?.includes(uid))
         const next = unknown.sort().find((uid) => uid > (task.after ?? ''))
-        return next ? { found: [manifests.get(next)!], next } : {}
+        return next ? { found: [manifests.get(next)!], next } : { health: health() }
       }
       case 'Upload':
+        if (otherWriter) return { failure: 'Denied', otherWriter }
         return upload(task, desired, String(log.length).padStart(64, '0'))
       case 'Commit':
         manifests.set(task.manifest.uid, {
@@ -64,16 +84,18 @@ export function createBackupStore(): BackupStore {
   return {
     manifests,
     log,
+    deleted,
     faults,
     run(node, desired) {
       const before = log.length
       for (const { intent, spec, uid } of jobsOf(desired)) {
         if (intent === 'Absent' || results.has(uid)) continue
-        const { task } = decodeItem('backupJob', 'spec', JSON.parse(JSON.stringify(spec)))
+        const job = decodeItem('backupJob', 'spec', JSON.parse(JSON.stringify(spec)))
+        const { task } = job
         const failure = faults.get(task.type)
         if (failure === 'Hang') continue
         log.push({ node, task })
-        results.set(uid, failure ? { failure } : perform(task, desired))
+        results.set(uid, failure ? { failure } : perform(job, desired))
       }
       return log.length > before
     },

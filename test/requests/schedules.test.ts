@@ -124,9 +124,9 @@ describe('a backup schedule', () => {
     await nextRuns()
     cluster.store.faults.set('Upload', 'Full')
     await nextRuns()
-    expect(await findings()).toEqual(['ScheduleFailed'])
+    expect(await findings()).toEqual(['BackupTargetUnwritable', 'ScheduleFailed'])
     await nextRuns()
-    expect(await findings()).toEqual(['ScheduleFailed', 'BackupOverdue'])
+    expect(await findings()).toEqual(['BackupTargetUnwritable', 'ScheduleFailed', 'BackupOverdue'])
     expect(ids('dataBackup').map((id) => cluster.status(id)?.phase)).toEqual(['Ready', 'Failed'])
     expect(statusOf().lastRun?.failures).toEqual([
       { subject: 'volume/data', message: expect.stringContaining('Full') },

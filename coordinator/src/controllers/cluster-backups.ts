@@ -1,10 +1,16 @@
 /** Controller that uploads scheduled backups of the cluster state to their backup targets. */
-import type { UploadStore } from '../store/uploads/index.ts'
+
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Schedule } from '@keelson/shared/model'
-import { awaitsClusterBackup, type CommandFields, imageFiles, requireFound } from '../kinds/index.ts'
+import {
+  awaitsClusterBackup,
+  type CommandFields,
+  imageFiles,
+  requireFound,
+} from '../kinds/index.ts'
 import { storedImages, uploadClusterBackup } from '../store/cluster-backups/index.ts'
 import type { Store } from '../store/index.ts'
+import type { UploadStore } from '../store/uploads/index.ts'
 import type { ScheduleDeps } from './schedules.ts'
 
 /** What the controller needs. */

@@ -1,10 +1,11 @@
 /** Starts a coordinator: its leadership terms and its network endpoints. */
-import { openUploads } from '../store/uploads/index.ts'
+
 import { join } from 'node:path'
 import type { KeelsonError } from '@keelson/shared/errors'
 import { createAuthority } from '@keelson/shared/pki'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { StateView } from '../state/index.ts'
+import { openUploads } from '../store/uploads/index.ts'
 import { timeCommits } from '../telemetry/metrics/index.ts'
 import { createMetricsHistory } from '../telemetry/metrics-history/index.ts'
 import { writeAdminContext, writeAdminContextAsStandby } from './admin-context.ts'

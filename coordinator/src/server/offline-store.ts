@@ -1,6 +1,5 @@
 /** Restores, recovers or migrates the cluster store while no coordinator runs. */
 
-import { restoreImageFiles } from './restore-images.ts'
 import { mkdtempDisposable, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -26,6 +25,7 @@ import {
   writeBackup,
 } from '../store/index.ts'
 import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from './config/index.ts'
+import { restoreImageFiles } from './restore-images.ts'
 
 /** Holds the schema version of the other records, and is in every cluster backup. */
 const CLUSTER_INFO = recordKey('cluster', 'info')
@@ -48,7 +48,11 @@ export async function restoreClusterStore(order: RestoreOrder, tell: Tell): Prom
   await restoreFile({ ...order, file }, tell, images)
 }
 
-async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Tell, images: readonly ImageContent[] = []): Promise<void> {
+async function restoreFile(
+  { dataDirectory, etcd, file }: RestoreOrder,
+  tell: Tell,
+  images: readonly ImageContent[] = [],
+): Promise<void> {
   await checkReadable(file)
   const data = await openDataDirectory(dataDirectory)
   try {

@@ -3,7 +3,7 @@
  * the store refuses a transaction, memory may be ahead of it, so the term ends and the next one
  * reloads. There is no networking here, so the simulation runs the same code.
  */
-import type { UploadStore } from '../store/uploads/index.ts'
+
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
@@ -29,6 +29,7 @@ import {
   runYielding,
 } from '../store/commit/index.ts'
 import type { OwnedStore, Store } from '../store/index.ts'
+import type { UploadStore } from '../store/uploads/index.ts'
 import {
   type AuditLog,
   type AuditRetention,

@@ -64,7 +64,12 @@ const CLOSED_KEY = 'restore/incomplete'
  * is a file, RESOURCE_EXHAUSTED or UNAVAILABLE if it cannot be written, and what `range` raises.
  * The caller appends the contents of `files`.
  */
-export async function writeBackup(store: Store, path: string, clock: Clock, files: readonly AppendedFile[] = []): Promise<BackupInfo> {
+export async function writeBackup(
+  store: Store,
+  path: string,
+  clock: Clock,
+  files: readonly AppendedFile[] = [],
+): Promise<BackupInfo> {
   if (existsSync(path)) throw new KeelsonError('ALREADY_EXISTS', `${path} exists already`)
   const partial = `${path}.partial`
   try {

@@ -41,7 +41,10 @@ export const restore = defineVerb({
     disk: text('name', 'restore only this disk of a VM, to a volume'),
     all: toggle('restore every missing VM and volume'),
     includeDeleted: toggle('with --all, also restore VMs and volumes that were deleted'),
-    prefer: choice(['vm', 'volume'], "with --all, the backup to use for a VM's disk that has a newer one of its own"),
+    prefer: choice(
+      ['vm', 'volume'],
+      "with --all, the backup to use for a VM's disk that has a newer one of its own",
+    ),
     start: toggle('start a restored VM, unless it was stopped when it was backed up'),
     class: copyFlags.class,
     pool: text('name', 'pool of the new volumes', { complete: 'pool' }),
@@ -59,7 +62,8 @@ export const restore = defineVerb({
   async run({ args: { name }, flags, session }) {
     if (flags.all === (name !== undefined)) throw usageError('name a backup, or pass --all')
     if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --to and --disk')
-    if (!flags.all && (flags.includeDeleted || flags.prefer)) throw usageError('--include-deleted and --prefer need --all')
+    if (!flags.all && (flags.includeDeleted || flags.prefer))
+      throw usageError('--include-deleted and --prefer need --all')
     const names =
       name === undefined
         ? await backupsOfMissing(session, flags, flags.tenant)

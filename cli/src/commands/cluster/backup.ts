@@ -6,7 +6,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { exists, syncDirectory } from '@keelson/shared/exec'
 import { duration, exactSize } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, negatable, type Session, streamEnd, toggle } from '../../verb/index.ts'
+import {
+  argument,
+  defineVerb,
+  negatable,
+  type Session,
+  streamEnd,
+  toggle,
+} from '../../verb/index.ts'
 
 /** `cluster backup`. */
 export const backup = defineVerb({
@@ -17,7 +24,10 @@ export const backup = defineVerb({
     "complete and synced. It contains the cluster's private keys, so only its owner can read " +
     'it.',
   args: { file: argument('file to write', 'file') },
-  flags: { force: toggle('replace the file if it exists'), images: negatable('leave out the files of uploaded images') },
+  flags: {
+    force: toggle('replace the file if it exists'),
+    images: negatable('leave out the files of uploaded images'),
+  },
   examples: ['cluster backup keelson.backup', 'cluster backup nightly.backup --force'],
   async run({ args: { file }, flags: { force, images }, session }) {
     const path = resolve(session.terminal.directory, file)
@@ -37,7 +47,11 @@ export const backup = defineVerb({
 })
 
 /** Writes a backup of the cluster state. The file appears only when it is complete. */
-export async function saveBackup(session: Session, file: string, includeImages: boolean = false): ReturnType<typeof receive> {
+export async function saveBackup(
+  session: Session,
+  file: string,
+  includeImages: boolean = false,
+): ReturnType<typeof receive> {
   const path = resolve(session.terminal.directory, file)
   const partial = `${path}.partial`
   try {
@@ -66,7 +80,11 @@ async function receive(
   let sizeBytes = 0
   let resourceVersion = 0n
   try {
-    for await (const piece of client.stream(ClusterServiceService.backupCluster, { includeImages }, end)) {
+    for await (const piece of client.stream(
+      ClusterServiceService.backupCluster,
+      { includeImages },
+      end,
+    )) {
       await file.appendFile(piece.data)
       sizeBytes += piece.data.length
       resourceVersion = piece.resourceVersion

@@ -1,15 +1,15 @@
 /** The method of ClusterService that backs up the store. */
 
-import type { UploadStore } from '../../store/uploads/index.ts'
-import { imageFiles } from '../../kinds/index.ts'
-import { storedImages } from '../../store/cluster-backups/index.ts'
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ClusterServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
+import { imageFiles } from '../../kinds/index.ts'
+import { storedImages } from '../../store/cluster-backups/index.ts'
 import { writeBackup } from '../../store/index.ts'
+import type { UploadStore } from '../../store/uploads/index.ts'
 import { requireWriteAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 

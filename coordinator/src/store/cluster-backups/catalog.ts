@@ -5,10 +5,11 @@
  * file, so only files with a marker count. Image files are snapshots of their own, which the
  * backups of a schedule share.
  */
-import type { AppendedFile } from '../index.ts'
+
 import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import type { Repository, ResticSnapshot } from '@keelson/shared/restic'
+import type { AppendedFile } from '../index.ts'
 
 /** The restic repository, which all clusters that use the target share. */
 export const STATE_REPOSITORY = 'cluster-state'
@@ -34,7 +35,10 @@ export interface ClusterBackup {
 }
 
 /** The value of a "key=value" tag; empty if the snapshot has none. */
-export function tagOf({ tags }: ResticSnapshot, key: keyof ClusterBackup | keyof AppendedFile | 'imageOf'): string {
+export function tagOf(
+  { tags }: ResticSnapshot,
+  key: keyof ClusterBackup | keyof AppendedFile | 'imageOf',
+): string {
   return tags.find((tag) => tag.startsWith(`${key}=`))?.slice(key.length + 1) ?? ''
 }
 
@@ -56,8 +60,13 @@ export function completeBackups(snapshots: readonly ResticSnapshot[]): ClusterBa
 }
 
 /** The snapshots with the image files of the backups with these IDs. */
-export function imagesOf(snapshots: readonly ResticSnapshot[], backups: readonly string[]): ResticSnapshot[] {
-  const tags = new Set(snapshots.filter(({ id }) => backups.includes(id)).flatMap((one) => one.tags))
+export function imagesOf(
+  snapshots: readonly ResticSnapshot[],
+  backups: readonly string[],
+): ResticSnapshot[] {
+  const tags = new Set(
+    snapshots.filter(({ id }) => backups.includes(id)).flatMap((one) => one.tags),
+  )
   return snapshots.filter(({ id }) => tags.has(`needs=${id}`))
 }
 

@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto'
-import { openUploads } from '../uploads/index.ts'
 import { appendFile, mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,12 +7,16 @@ import { openRepository } from '@keelson/shared/restic'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createMemoryDisk, openMemoryStore, verifyBackup, writeBackup } from '../index.ts'
+import { openUploads } from '../uploads/index.ts'
 import { STATE_FILE, STATE_REPOSITORY } from './catalog.ts'
 import {
+  appendedImages,
   type ClusterBackupJob,
   downloadClusterBackup,
-  appendedImages, type ImageContent, restoreImages, storedImages,
+  type ImageContent,
   printClusterBackups,
+  restoreImages,
+  storedImages,
   uploadClusterBackup,
 } from './index.ts'
 
@@ -25,7 +28,10 @@ async function uploadImages(directory: string): Promise<ImageContent[]> {
   const uploads = openUploads(join(directory, 'images'), 0)
   for (const owner of OWNERS)
     await uploads.of(owner).write({ sha256, sizeBytes: IMAGE.length, offsetBytes: 0, data: IMAGE })
-  return storedImages(uploads, OWNERS.map((owner) => ({ owner, sha256 })))
+  return storedImages(
+    uploads,
+    OWNERS.map((owner) => ({ owner, sha256 })),
+  )
 }
 
 it('restores the images of a backup file, and reports a truncated one', async () => {
@@ -36,10 +42,13 @@ it('restores the images of a backup file, and reports a truncated one', async ()
   await appendFile(path, Buffer.concat([IMAGE, IMAGE.subarray(0, 3)]))
   const images = appendedImages(await verifyBackup(path))
   const restored = openUploads(join(directory.path, 'restored'), 0)
-  expect([...(await restoreImages(restored, images))]).toEqual([[sha256, 'the backup is truncated']])
+  expect([...(await restoreImages(restored, images))]).toEqual([
+    [sha256, 'the backup is truncated'],
+  ])
   await appendFile(path, IMAGE.subarray(3))
   await restoreImages(restored, images)
-  for (const owner of OWNERS) expect((await restored.of(owner).read(sha256, 0))?.data).toEqual(IMAGE)
+  for (const owner of OWNERS)
+    expect((await restored.of(owner).read(sha256, 0))?.data).toEqual(IMAGE)
 })
 
 it('stores one backup per run, ignores a truncated upload, and applies retention', async () => {
@@ -75,7 +84,11 @@ it('stores one backup per run, ignores a truncated upload, and applies retention
   await job.store.commit({ guards: [], operations: [{ type: 'put', key: 'added', value: '1' }] })
   const second = await uploadClusterBackup({ ...job, runStartedAt: 2 })
   expect((await repository.snapshotIds()).size).toBe(3)
-  const { images } = await downloadClusterBackup(from, second.id.slice(0, 12), join(location, 'file'))
+  const { images } = await downloadClusterBackup(
+    from,
+    second.id.slice(0, 12),
+    join(location, 'file'),
+  )
   expect(await readFile(join(location, 'file'), 'utf8')).toContain('"added"')
   const restored = openUploads(join(location, 'restored'), 0)
   await restoreImages(restored, images)

@@ -1,5 +1,5 @@
 /** Reads cluster backups from a target, without a running cluster. */
-import type { ImageContent } from './image-files.ts'
+
 import { readFile } from 'node:fs/promises'
 import {
   parseRecoveryKey,
@@ -10,7 +10,16 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { openRepository, type Repository, type ResticSnapshot } from '@keelson/shared/restic'
 import { decodeText } from '@keelson/shared/text'
 import type { TargetOptions } from '../../server/config/index.ts'
-import { type ClusterBackup, completeBackups, fetchStateFile, IMAGE_FILE, imageFileIn, imagesOf, STATE_REPOSITORY } from './catalog.ts'
+import {
+  type ClusterBackup,
+  completeBackups,
+  fetchStateFile,
+  IMAGE_FILE,
+  imageFileIn,
+  imagesOf,
+  STATE_REPOSITORY,
+} from './catalog.ts'
+import type { ImageContent } from './image-files.ts'
 
 interface Catalog {
   readonly repository: Repository

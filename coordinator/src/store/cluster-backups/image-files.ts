@@ -14,7 +14,10 @@ export interface ImageContent {
 const READ_BYTES = 2 ** 20
 
 /** Those of the files that this coordinator has, each once. */
-export async function storedImages(uploads: UploadStore, files: readonly ImageFile[]): Promise<ImageContent[]> {
+export async function storedImages(
+  uploads: UploadStore,
+  files: readonly ImageFile[],
+): Promise<ImageContent[]> {
   const images = new Map<string, ImageContent>()
   for (const { owner, sha256 } of files) {
     const sizeBytes = await uploads.of(owner).sizeOf(sha256)
@@ -25,7 +28,10 @@ export async function storedImages(uploads: UploadStore, files: readonly ImageFi
   return [...images.values()]
 }
 
-async function* readStored(uploads: UploadStore, { owner, sha256, sizeBytes }: AppendedFile): AsyncGenerator<Uint8Array> {
+async function* readStored(
+  uploads: UploadStore,
+  { owner, sha256, sizeBytes }: AppendedFile,
+): AsyncGenerator<Uint8Array> {
   for (let offsetBytes = 0; offsetBytes < sizeBytes; ) {
     const piece = await uploads.of(owner).read(sha256, offsetBytes)
     if (!piece?.data.length)
@@ -46,10 +52,15 @@ export function appendedImages({ files = [], path, sizeBytes }: BackupInfo): Ima
 }
 
 /** Stores the files that are missing. Returns the errors by checksum: none stops the others. */
-export async function restoreImages(uploads: UploadStore, images: readonly ImageContent[]): Promise<Map<string, string>> {
+export async function restoreImages(
+  uploads: UploadStore,
+  images: readonly ImageContent[],
+): Promise<Map<string, string>> {
   const errors = new Map<string, string>()
   for (const image of images)
-    await restoreImage(uploads, image).catch((error) => errors.set(image.file.sha256, errorChain(error)))
+    await restoreImage(uploads, image).catch((error) =>
+      errors.set(image.file.sha256, errorChain(error)),
+    )
   return errors
 }
 
@@ -59,6 +70,7 @@ async function restoreImage(uploads: UploadStore, { file, read }: ImageContent):
   if (await files.has(sha256)) return
   await files.remove(sha256)
   let offsetBytes = 0
-  for await (const data of read()) offsetBytes = await files.write({ sha256, sizeBytes, offsetBytes, data })
+  for await (const data of read())
+    offsetBytes = await files.write({ sha256, sizeBytes, offsetBytes, data })
   if (offsetBytes < sizeBytes) throw new KeelsonError('DATA_LOSS', 'the backup is truncated')
 }

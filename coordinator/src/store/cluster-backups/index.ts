@@ -2,5 +2,5 @@
  * Uploads, lists and downloads backups of the cluster state in a backup target (S3 or a directory).
  */
 export { downloadClusterBackup, printClusterBackups } from './download.ts'
-export { type ClusterBackupJob, uploadClusterBackup } from './upload.ts'
 export * from './image-files.ts'
+export { type ClusterBackupJob, uploadClusterBackup } from './upload.ts'

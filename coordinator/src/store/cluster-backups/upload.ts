@@ -1,13 +1,22 @@
 /** Stores the cluster state in a backup target, and applies a schedule's retention rules. */
-import { sameData } from '@keelson/shared/model'
-import type { ImageContent } from './image-files.ts'
+
 import { createReadStream } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
+import { sameData } from '@keelson/shared/model'
 import type { BackupTargetAccess } from '@keelson/shared/node-items'
-import { BackupError, listTarget, openRepository, type Repository, inspectRepository, pruneDespiteDamage, repairRepository, type ResticSnapshot } from '@keelson/shared/restic'
+import {
+  BackupError,
+  inspectRepository,
+  listTarget,
+  openRepository,
+  pruneDespiteDamage,
+  type Repository,
+  type ResticSnapshot,
+  repairRepository,
+} from '@keelson/shared/restic'
 import type { Clock } from '@keelson/shared/runtime'
 import { expiredPoints, type Retention } from '../../kinds/index.ts'
 import { type Store, verifyBackup, writeBackup } from '../index.ts'
@@ -15,12 +24,15 @@ import {
   type ClusterBackup,
   completeBackups,
   fetchStateFile,
-  IMAGE_FILE, imageFileIn, imagesOf,
+  IMAGE_FILE,
+  imageFileIn,
+  imagesOf,
   markComplete,
   STATE_FILE,
   STATE_REPOSITORY,
   tagOf,
 } from './catalog.ts'
+import type { ImageContent } from './image-files.ts'
 
 /** One run of a schedule. */
 export interface ClusterBackupJob
@@ -49,7 +61,10 @@ export async function uploadClusterBackup(job: ClusterBackupJob): Promise<Cluste
   const images = repeated ? [] : await storeImages(repository, job, intact)
   const newest = completeBackups(all).find(({ cluster }) => cluster === job.cluster)
   const backup = repeated ?? (await storeState(repository, job, images, newest))
-  const points = [...new Set([backup, ...earlier])].map((one) => ({ ...one, health: 'Good' as const }))
+  const points = [...new Set([backup, ...earlier])].map((one) => ({
+    ...one,
+    health: 'Good' as const,
+  }))
   const expired = expiredPoints(points, job.retention, job.clock.now())
   const backups = points.filter((point) => !expired.includes(point)).map(({ id }) => id)
   const kept = new Set([...backups, ...images, ...imagesOf(intact, backups).map(({ id }) => id)])
@@ -99,7 +114,12 @@ async function prepareRepository(job: ClusterBackupJob): Promise<Repository> {
   return repository
 }
 
-async function storeState(repository: Repository, job: ClusterBackupJob, images: readonly string[], previous: ClusterBackup | undefined): Promise<ClusterBackup> {
+async function storeState(
+  repository: Repository,
+  job: ClusterBackupJob,
+  images: readonly string[],
+  previous: ClusterBackup | undefined,
+): Promise<ClusterBackup> {
   const { clock, cluster, runStartedAt, schedule, store } = job
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-backup-'))
   const { path } = await writeBackup(store, join(directory.path, STATE_FILE), clock)
@@ -112,7 +132,15 @@ async function storeState(repository: Repository, job: ClusterBackupJob, images:
   await fetchStateFile(repository, id, path)
   const { clusterRevision: revision, createdAt } = await verifyBackup(path)
   const orderedAt = Math.max(createdAt, (previous?.orderedAt ?? 0) + 1)
-  const backup: ClusterBackup = { id, cluster, schedule, runStartedAt, createdAt, orderedAt, revision }
+  const backup: ClusterBackup = {
+    id,
+    cluster,
+    schedule,
+    runStartedAt,
+    createdAt,
+    orderedAt,
+    revision,
+  }
   await markComplete(repository, backup)
   return backup
 }

@@ -1,0 +1,36 @@
+import { Backup } from '@keelson/shared/api'
+import { expect, it } from 'vitest'
+import { planRecovery, type RecoveryOptions } from './recovery-plan.ts'
+
+const DELETED = { sourceDeletedAt: new Date(9) }
+
+/** A backup of volume "data", or of the VM `name` that has it as a disk. */
+function backup(name: string, time: number, status = {}): Backup {
+  return Backup.fromJSON({
+    meta: { name, createdAt: new Date(time) },
+    spec: name.startsWith('vm') ? { virtualMachine: name } : { volume: 'data' },
+    status: { phase: 'BACKUP_PHASE_READY', disks: [{ volume: 'data' }], ...status },
+  })
+}
+
+function plan(backups: Backup[], options: Partial<RecoveryOptions> = {}): readonly string[] {
+  return planRecovery(backups, new Set(), { includeDeleted: false, ...options }).backups
+}
+
+it.each<[string, Backup[], Partial<RecoveryOptions>, string[]]>([
+  ['a deleted VM', [backup('vm', 1, DELETED), backup('own', 2)], {}, ['own']],
+  ['a requested one', [backup('vm', 1, DELETED)], { includeDeleted: true }, ['vm']],
+  ['a newer VM', [backup('vm1', 1), backup('own', 2), backup('vm2', 3)], {}, ['vm2', 'vm1']],
+  ['a preferred VM', [backup('vm', 1), backup('own', 2)], { prefer: 'vm' }, ['vm']],
+  ['a preferred volume', [backup('vm', 1), backup('own', 2)], { prefer: 'volume' }, ['own', 'vm']],
+  ['damage', [backup('a', 1), backup('b', 2, { damaged: true })], {}, ['a']],
+  ['a wrong date', [backup('a', 7), backup('b', 2, { orderedAt: new Date(8) })], {}, ['b']],
+])('chooses backups with %s', (_, backups, options, expected) => {
+  expect(plan(backups, options)).toEqual(expected)
+})
+
+it('stops instead of restoring outdated data or nothing', () => {
+  expect(() => plan([backup('vm', 1), backup('own', 2)])).toThrow('newest data')
+  expect(() => plan([backup('own', 1), backup('vm', 2, DELETED)])).toThrow('newest data')
+  expect(() => plan([backup('own', 1, DELETED)])).toThrow('were deleted')
+})
