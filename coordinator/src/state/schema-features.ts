@@ -65,6 +65,8 @@ export const NEW_IN_SCHEMA_19: NewFeatures = {
 
 /** Features that need schema version 20. */
 export const NEW_IN_SCHEMA_20: NewFeatures = {
+  schedule: ({ spec }) => (spec.keepDeletedDays ? 'expiry for deleted sources' : undefined),
+  tenant: ({ spec }) => (spec.quota.backupBytes === undefined ? undefined : 'quota for backups'),
   cluster: ({ shutDownAt }) => (shutDownAt === undefined ? undefined : 'cluster shutdown'),
   virtualMachine({ meta, relocation, spec, stopGrace }) {
     if (stopGrace) return 'VM stop with a grace period'

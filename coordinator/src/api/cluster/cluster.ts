@@ -1,4 +1,5 @@
 /** Assembles the gRPC handlers of ClusterService. */
+
 import type { ClusterServiceService } from '@keelson/shared/api'
 import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
@@ -15,6 +16,7 @@ import {
   type StateView,
   storedSchemaVersions,
 } from '../../state/index.ts'
+import type { UploadStore } from '../../store/uploads/index.ts'
 import { findingsOf } from '../../telemetry/findings/index.ts'
 import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { locateControlPlane } from '../control-plane.ts'
@@ -32,6 +34,7 @@ import { verifyStore } from './verify.ts'
 export interface ClusterApiOptions extends TokenApiOptions, CertificateApiOptions, SignInOptions {
   readonly clock: Clock
   readonly version: string
+  readonly uploads: UploadStore
   readonly caExpiresAt: () => number
   /** "host:port" that clients know this coordinator by. */
   readonly address: () => string
@@ -122,7 +125,7 @@ export function clusterHandlers(
 
     ...forgetCoordinatorHandlers(current),
     ...shutdownHandlers(current),
-    ...backupHandlers(current, clock),
+    ...backupHandlers(current, clock, options.uploads),
     ...certificateHandlers(options),
     ...tokenHandlers(options),
     ...signInHandlers(options),
