@@ -61,10 +61,12 @@ it('restores the newest backup of a missing VM, and its disk only once', async (
   await cluster.ok('backup verify newest')
   await cluster.ok('vm delete web')
   await expect.poll(() => cluster.ok('volume list -o name')).toBe('')
-  expect((await cluster.run('backup restore --all --dry-run')).stderr).toContain(
-    'volume/web-root comes from VM backup newest, but its backup disk is newer',
-  )
-  expect(await cluster.ok('backup restore --all')).toBe('vm/web restored from backup/newest\n')
+  await expect
+    .poll(async () => (await cluster.run('backup restore --all --dry-run')).stderr)
+    .toContain('only VMs and volumes that were deleted')
+  const restore = 'backup restore --all --include-deleted'
+  expect((await cluster.run(restore)).stderr).toContain('its backup disk is newer than newest')
+  expect(await cluster.ok(`${restore} --prefer vm`)).toBe('vm/web restored from backup/newest\n')
   expect(await cluster.ok('backup restore --all')).toBe('')
   await cluster.ok('diff', MANIFEST)
   expect(await cluster.ok('backup show newest')).not.toContain('never')

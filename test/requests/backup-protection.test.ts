@@ -95,6 +95,8 @@ describe('a target', () => {
     await using fresh = await startBackupCluster(cluster.store, 2)
     expect(fresh.status('a')).toHaveProperty('sourceDeletedAt')
     expect(fresh.status('b')).not.toHaveProperty('sourceDeletedAt')
+    await cluster.run('RestoreBackup', { backup: 'a' })
+    expect(cluster.status('a')).not.toHaveProperty('sourceDeletedAt')
   })
 })
 
@@ -134,9 +136,12 @@ describe('retention', () => {
     await cluster.call('CreateSchedule', { name: 'plan', spec: PLAN })
     await runPlan()
     await cluster.run('DeleteVolume', { name: 'data' })
-    await jump(2 * DAY_MS)
-    await cluster.call('UpdateSchedule', { name: 'plan', spec: { ...PLAN, keepDeletedDays: 3 } })
-    await runPlan()
+    const spec = { ...PLAN, cron: '@daily' }
+    await cluster.call('UpdateSchedule', { name: 'plan', spec })
+    await jump(DAY_MS)
+    await cluster.call('UpdateSchedule', { name: 'plan', spec: { ...spec, keepDeletedDays: 1 } })
+    // A jump of the clock does not count.
+    await jump(7 * DAY_MS)
     expect(backups()).toHaveLength(2)
     await jump(DAY_MS)
     expect(backups()).toEqual(['manual'])

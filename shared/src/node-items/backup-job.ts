@@ -108,7 +108,9 @@ const health = v.object({
   repository: v.string(),
   /** Backups that are in neither list are not in the repository. */
   intact: v.array(v.string()),
-  damaged: v.array(v.object({ backup: v.string(), defect: v.picklist(['Missing', 'Corrupt']) })),
+  damaged: v.array(
+    v.object({ backup: v.string(), defect: v.picklist(['Missing', 'Corrupt', 'Invalid']) }),
+  ),
   /** Why the repository cannot be opened. */
   error: v.optional(v.string()),
   /** The target records that its volume or VM was deleted. Only a scan reports this. */

@@ -12,8 +12,11 @@ import { hashFile, listFiles } from './target.ts'
 /** How many packs are read to compare their checksums. The sizes of all are always compared. */
 export type ReadDepth = 'Sample' | 'All'
 
-/** Only reading the data reveals Corrupt, whereas every inspection finds Missing. */
-export type Defect = 'Missing' | 'Corrupt'
+/**
+ * Every inspection finds Missing data, and one that reads it finds Corrupt data. Invalid content
+ * was stored that way, and only its reader can tell.
+ */
+export type Defect = 'Missing' | 'Corrupt' | 'Invalid'
 
 /** The damage in a repository. */
 export interface Damage {
@@ -89,15 +92,38 @@ function packPath(id: string): string {
   return `data/${id.slice(0, 2)}/${id}`
 }
 
-async function listPacks({ name, options, target }: Repository): Promise<Map<string, number>> {
+/** The sizes of the pack files by their ID. */
+export async function listPacks({
+  name,
+  options,
+  target,
+}: Repository): Promise<Map<string, number>> {
   const files = await listFiles(target, `${name}/data`, options.signal)
   return new Map([...files].filter(([id]) => isId(id)))
 }
 
 /** restic names each file after its SHA-256. */
-async function isCorrupt({ name, options, target }: Repository, path: string): Promise<boolean> {
-  const sha256 = await hashFile(target, `${name}/${path}`, options.signal)
-  return sha256 !== undefined && !path.endsWith(sha256)
+async function isCorrupt(repository: Repository, path: string): Promise<boolean> {
+  const { name, options, target } = repository
+  const hash = (): Promise<string | undefined> =>
+    hashFile(target, `${name}/${path}`, options.signal)
+  try {
+    const sha256 = await hash().catch(hash)
+    return sha256 !== undefined && !path.endsWith(sha256)
+  } catch (error) {
+    if (await isBadSector(repository, error)) return true
+    throw error
+  }
+}
+
+/** An I/O error concerns only its file if the target can still be read. */
+async function isBadSector(
+  { name, options, target }: Repository,
+  error: unknown,
+): Promise<boolean> {
+  const isIoError =
+    isFailure(error, 'Unreachable') && /input\/output error/i.test(error.details.join())
+  return isIoError && (await hashFile(target, `${name}/config`, options.signal)) !== undefined
 }
 
 async function findCorruptPacks(repository: Repository, depth: ReadDepth): Promise<string[]> {
@@ -213,8 +239,8 @@ async function traceSnapshots(
 }
 
 function readBlob(repository: Repository, id: string): Promise<Buffer | undefined> {
-  return repository.query(['cat', 'blob', id]).catch((error) => {
-    if (isFailure(error, 'Damaged')) return undefined
+  return repository.query(['cat', 'blob', id]).catch(async (error) => {
+    if (isFailure(error, 'Damaged') || (await isBadSector(repository, error))) return undefined
     throw error
   })
 }

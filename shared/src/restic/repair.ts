@@ -2,15 +2,17 @@
  * Makes a damaged restic repository safe to write to. restic never uploads a chunk that its index
  * lists, so lost and corrupt packs have to leave the index first. No stored data is deleted.
  */
+
 import { randomInt } from 'node:crypto'
 import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { BackupError, isFailure } from './errors.ts'
-import { type Damage, inspectRepository, type ReadDepth } from './inspect.ts'
+import { type Damage, inspectRepository, listPacks, type ReadDepth } from './inspect.ts'
+import { readPackIndex } from './pack-index.ts'
 import type { Repository } from './repository.ts'
-import { moveFile } from './target.ts'
+import { listTarget, moveFile } from './target.ts'
 
 /** An unreadable index hides the other damage until it has been rebuilt. */
 const MAX_ROUNDS = 3
@@ -18,6 +20,9 @@ const LOCK_ATTEMPTS = 5
 
 /** Inspects a repository and repairs it if necessary. Returns whether it had any damage. */
 export async function repairRepository(repository: Repository, depth: ReadDepth): Promise<boolean> {
+  const { name, options, target } = repository
+  const hasIndex = (await listTarget(target, `${name}/index`, options.signal)).length > 0
+  if (!hasIndex && (await repository.snapshotIds()).size === 0) return false
   for (let round = 0; round <= MAX_ROUNDS; round++) {
     const damage = await inspectRepository(repository, depth)
     if (!damage) return round > 0
@@ -28,6 +33,22 @@ export async function repairRepository(repository: Repository, depth: ReadDepth)
     'Damaged',
     `repository ${repository.name} keeps losing data; check the disks of the backup target`,
   )
+}
+
+/**
+ * Adds the packs that the index lacks, as after the loss of an index file, if snapshots may need
+ * them. Returns whether it did so, which takes an exclusive lock.
+ */
+export async function indexStrayPacks(
+  repository: Repository,
+  { hasIndexGaps, salvage }: Pick<Damage, 'hasIndexGaps' | 'salvage'>,
+): Promise<boolean> {
+  // A new index omits truncated packs, whose intact blobs only a repair saves.
+  if (!hasIndexGaps || salvage.length > 0) return false
+  const { packs } = await readPackIndex(repository)
+  if ([...(await listPacks(repository)).keys()].every((id) => packs.has(id))) return false
+  await repository.rebuildIndex()
+  return true
 }
 
 /** Like `prune`. While a damaged snapshot remains, restic frees no space, which is no error. */

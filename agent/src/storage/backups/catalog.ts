@@ -39,7 +39,7 @@ export function defectsOfBackups(
     const found = [...withNeeded(snapshots, new Set([manifest]))]
       .flatMap((one) => [one.id, ...tagValues(one, 'needs=')])
       .map((id) => (stored.has(id) ? defects.get(id) : 'Missing'))
-    return found.includes('Corrupt') ? 'Corrupt' : found.find(Boolean)
+    return (['Invalid', 'Corrupt', 'Missing'] as const).find((defect) => found.includes(defect))
   }
   // The newest manifest of a backup decides, because an earlier one may be truncated.
   const manifests = snapshots.filter(({ file }) => file === MANIFEST_FILE)

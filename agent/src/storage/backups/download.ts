@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { ManifestDisk } from '@keelson/shared/backup-format'
-import { BackupError, isFailure, type Repository } from '@keelson/shared/restic'
+import { BackupError, type Defect, isFailure, type Repository } from '@keelson/shared/restic'
 import { readQcow2 } from '../qcow2/index.ts'
 import { layerFile } from './catalog.ts'
 import { type JobContext, startProgress } from './context.ts'
@@ -14,10 +14,12 @@ import { listSnapshots, readManifest, requireLayers } from './manifests.ts'
 export class LayerError extends BackupError {
   /** The ID of its restic snapshot. */
   readonly layer: string
+  readonly defect: Defect
 
-  constructor(layer: string, message: string, details: readonly string[] = []) {
+  constructor(layer: string, defect: Defect, message: string, details: readonly string[] = []) {
     super('Damaged', message, { details })
     this.layer = layer
+    this.defect = defect
   }
 }
 
@@ -42,10 +44,16 @@ export async function* downloadLayer(
       yield chunk
     }
   } catch (error) {
-    throw isFailure(error, 'Damaged') ? new LayerError(id, error.message, error.details) : error
+    throw isFailure(error, 'Damaged')
+      ? new LayerError(id, 'Corrupt', error.message, error.details)
+      : error
   }
   if (hash.digest('hex') !== sha256)
-    throw new LayerError(id, `layer ${index} of disk "${disk.name}" has a wrong checksum`)
+    throw new LayerError(
+      id,
+      'Invalid',
+      `layer ${index} of disk "${disk.name}" has a wrong checksum`,
+    )
 }
 
 /** Decodes everything that a restore would, and discards it. */

@@ -54,6 +54,7 @@ export async function throwWithHealth(repository: Repository, error: unknown): P
   if (error.failure !== 'Damaged') throw error
   const survey = await surveyRepository(repository, 'Sample').catch(() => Promise.reject(error))
   const defects = new Map(survey.defects)
-  if (error instanceof LayerError && !defects.has(error.layer)) defects.set(error.layer, 'Corrupt')
+  if (error instanceof LayerError && !defects.has(error.layer))
+    defects.set(error.layer, error.defect)
   throw new JobError(error, { health: [healthOf(repository, { ...survey, defects })] })
 }

@@ -6,6 +6,7 @@
 import { type BackupManifest, SOURCE_REPOSITORY, sourceAccess } from '@keelson/shared/backup-format'
 import type { BackupTargetAccess, BackupTask, RepositoryHealth } from '@keelson/shared/node-items'
 import {
+  indexStrayPacks,
   isFailure,
   isTarget,
   listTarget,
@@ -123,12 +124,15 @@ async function surveyAndReindex(
 ): Promise<Survey> {
   const readsAll = typeof readData === 'boolean' ? readData : readData.includes(repository.name)
   const depth = readsAll ? 'All' : 'Sample'
-  const survey = await surveyRepository(repository, depth)
-  // A new index omits truncated packs, whose intact blobs only the next upload's repair saves.
-  if (!survey.hasIndexGaps || survey.salvage.length > 0 || !repository.target.writer) return survey
+  // One killed restic must not make every backup of the repository count as unreadable.
+  const survey = await surveyRepository(repository, depth).catch((error) => {
+    if (!isFailure(error, 'Other')) throw error
+    return surveyRepository(repository, depth)
+  })
+  if (!survey.hasIndexGaps || !repository.target.writer) return survey
   try {
     await requireWriter(repository.target, context)
-    await repository.rebuildIndex()
+    if (!(await indexStrayPacks(repository, survey))) return survey
   } catch (err) {
     context.log.debug({ err }, 'cannot rebuild the index')
     return survey

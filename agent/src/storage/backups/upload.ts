@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { type BackupLayer, MAX_LAYERS } from '@keelson/shared/backup-format'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { BackupTask } from '@keelson/shared/node-items'
-import { listFiles, type Repository, repairRepository } from '@keelson/shared/restic'
+import { type Repository, repairRepository } from '@keelson/shared/restic'
 import type { RangeSink, SnapshotSource } from '../../reconcile/index.ts'
 import { type ClusterMap, clusterSizeFor, createClusterMap, writeQcow2 } from '../qcow2/index.ts'
 import { openBlockDevice } from '../transfer/index.ts'
@@ -31,7 +31,7 @@ export async function uploadLayer(
   if (!snapshot) throw new KeelsonError('NOT_FOUND', 'the snapshot to back up was deleted')
   await repository.ensure()
   context.onProgress('checking the target', 0, 0)
-  const hasDamage = await prepareRepository(repository, task)
+  const hasDamage = await repairRepository(repository, task.readData ? 'All' : 'Sample')
   const stored = hasDamage ? await intactSnapshots(repository) : await repository.snapshotIds()
   let result: JobResult = {}
   await snapshot.read(async (path) => {
@@ -41,20 +41,12 @@ export async function uploadLayer(
     const layer = await storeLayer(repository, task.backup, path, plan, context)
     result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
   })
-  if (!hasDamage && result.layers!.length > 1) return result
+  if (!hasDamage && !task.readData && result.layers!.length > 1) return result
   // Earlier backups may be gone, or whole again now that their lost chunks were uploaded.
   const survey = hasDamage
     ? await surveyRepository(repository, 'Sample')
     : { snapshots: stored.size > 0 ? await listSnapshots(repository) : [], defects: new Map() }
   return { ...result, health: [healthOf(repository, survey)] }
-}
-
-/** Keeps restic from deduplicating against lost data. Returns whether there is damage. */
-async function prepareRepository(repository: Repository, { readData }: Upload): Promise<boolean> {
-  const { name, options, target } = repository
-  const hasIndex = (await listFiles(target, `${name}/index`, options.signal)).size > 0
-  if (!hasIndex && (await repository.snapshotIds()).size === 0) return false
-  return repairRepository(repository, readData ? 'All' : 'Sample')
 }
 
 async function intactSnapshots(repository: Repository): Promise<ReadonlySet<string>> {

@@ -9,6 +9,7 @@ import { sameData } from '@keelson/shared/model'
 import type { BackupTargetAccess } from '@keelson/shared/node-items'
 import {
   BackupError,
+  indexStrayPacks,
   inspectRepository,
   listTarget,
   openRepository,
@@ -49,31 +50,45 @@ export interface ClusterBackupJob
 /** Repeating a job, as after a leader change, returns the backup that it already stored. */
 export async function uploadClusterBackup(job: ClusterBackupJob): Promise<ClusterBackup> {
   const repository = await prepareRepository(job)
-  const isNew = (await listTarget(job.target, `${STATE_REPOSITORY}/index`, job.signal)).length === 0
-  const hasDamage = !isNew && (await repairRepository(repository, 'Sample'))
-  const damage = hasDamage ? await inspectRepository(repository, 'Sample') : undefined
+  const damaged = await findDamaged(repository)
   const all = await repository.snapshots()
   const own = all.filter((one) => isOfSchedule(one, job))
-  // A damaged backup must not count toward the retention rules.
-  const intact = own.filter(({ id }) => !damage?.defects.has(id))
+  const intact = own.filter(({ id }) => !damaged.has(id))
   const earlier = completeBackups(intact)
   const repeated = earlier.find(({ runStartedAt }) => runStartedAt === job.runStartedAt)
   const images = repeated ? [] : await storeImages(repository, job, intact)
   const newest = completeBackups(all).find(({ cluster }) => cluster === job.cluster)
   const backup = repeated ?? (await storeState(repository, job, images, newest))
-  const points = [...new Set([backup, ...earlier])].map((one) => ({
-    ...one,
-    health: 'Good' as const,
-  }))
-  const expired = expiredPoints(points, job.retention, job.clock.now())
-  const backups = points.filter((point) => !expired.includes(point)).map(({ id }) => id)
-  const kept = new Set([...backups, ...images, ...imagesOf(intact, backups).map(({ id }) => id)])
+  // A damaged backup displaces no good one, and stays as long as usual: its data may come back.
+  const backups = [earlier, completeBackups(own)].flatMap((some) => retained(backup, some, job))
+  const kept = new Set([...backups, ...images, ...imagesOf(own, backups).map(({ id }) => id)])
   const unneeded = own.filter((one) => !kept.has(tagOf(one, 'id') || one.id))
   if (unneeded.length > 0) {
     await repository.forget(unneeded.map(({ id }) => id))
     await pruneDespiteDamage(repository)
   }
   return backup
+}
+
+/** Repairs the repository, and returns the IDs of the snapshots that remain unreadable. */
+async function findDamaged(repository: Repository): Promise<ReadonlySet<string>> {
+  if (!(await repairRepository(repository, 'Sample'))) return new Set()
+  let damage = await inspectRepository(repository, 'Sample')
+  if (damage && (await indexStrayPacks(repository, damage)))
+    damage = await inspectRepository(repository, 'Sample')
+  return new Set(damage?.defects.keys())
+}
+
+/** The IDs of the backups that the retention rules keep. */
+function retained(
+  newest: ClusterBackup,
+  others: readonly ClusterBackup[],
+  job: ClusterBackupJob,
+): string[] {
+  const backups = [newest, ...others.filter(({ id }) => id !== newest.id)]
+  const points = backups.map((one) => ({ ...one, health: 'Good' as const }))
+  const expired = expiredPoints(points, job.retention, job.clock.now())
+  return points.filter((point) => !expired.includes(point)).map(({ id }) => id)
 }
 
 /** Images have a tag of their own, because earlier releases would take them for failed uploads. */

@@ -35,7 +35,7 @@ function damagedBackups(state: StateView): FindingGroup {
     command: 'keelson backup show {}',
     commandOfMany: 'keelson backup list --where status.damaged=true',
     effect: () =>
-      'it cannot be restored; create a new backup, then delete the damaged one or bring its data back',
+      'it cannot be restored, and can keep deletions from freeing space; create a new backup, then bring its data back or delete it',
     cases: [...state.table('dataBackup').values()]
       .filter(({ status }) => status.damaged && status.phase === 'Ready')
       .map(({ meta }) => ({ subject: `backup/${meta.name}` })),

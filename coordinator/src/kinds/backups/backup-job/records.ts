@@ -57,10 +57,10 @@ export interface BackupRecord extends Backup {
   /** Its repository has damage, so the next backup must be a full one. */
   readonly endsChain?: true
   /**
-   * Describes `status.damaged`, and defaults to Corrupt. Only Missing data can be seen to be back
-   * without reading it. Contained is corrupt data that new backups can no longer share.
+   * Describes `status.damaged`, and defaults to Corrupt. Any check can clear Missing, one that
+   * reads all data can clear Corrupt, and only a verification or restore can clear Invalid.
    */
-  readonly defect?: 'Missing' | 'Corrupt' | 'Contained'
+  readonly defect?: 'Missing' | 'Corrupt' | 'Invalid'
   /** What counts against its tenant's quota; by default, its own layers. See `backup/quota.ts`. */
   readonly chargedBytes?: number
   /** An administrator's schedule created it, so no quota stops it. */

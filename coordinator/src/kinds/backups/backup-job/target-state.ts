@@ -6,7 +6,8 @@ import type { BackupJob, TargetRecord } from './records.ts'
 /** The time between regular scans. */
 export const SCAN_INTERVAL_MS = 6 * 3_600_000
 
-const RETRY_MS = 5 * 60_000
+/** The time until a scan that follows a failure. */
+export const RETRY_MS = 5 * 60_000
 
 type StatusChanges = {
   readonly [K in keyof BackupTargetStatus]?: BackupTargetStatus[K] | undefined

@@ -3,7 +3,7 @@ import { backupOrder } from '@keelson/shared/model'
 import type { RepositoryHealth } from '@keelson/shared/node-items'
 import type { Draft, StateView } from '../../../state/index.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
-import { requestScan } from '../backup-job/target-state.ts'
+import { RETRY_MS, requestScan } from '../backup-job/target-state.ts'
 import { endChain } from './base.ts'
 import { backupsInRepository, putBackup, subjectOf } from './lookup.ts'
 
@@ -13,6 +13,7 @@ const BATCH = 20
 const MESSAGES = {
   Missing: 'some of its data is missing from the target',
   Corrupt: 'some of its data in the target is corrupt',
+  Invalid: 'one of its layers does not match the manifest',
 } as const
 
 interface Verdict {
@@ -35,13 +36,19 @@ function verdictOn({ meta }: BackupRecord, health: RepositoryHealth | undefined)
   return { defect: 'Missing', message }
 }
 
+function readsAll({ spec: { task } }: BackupJob, repository: string): boolean {
+  const readData = ('readData' in task && task.readData) || false
+  return typeof readData === 'boolean' ? readData : readData.includes(repository)
+}
+
 /** The verdict of a job on a backup, if it changes anything. */
 function newVerdict(backup: BackupRecord, job: BackupJob): Verdict | undefined {
   const health = job.status.health?.find(({ repository }) => repository === backup.repository)
   const verdict = verdictOn(backup, health)
   const known = defectOf(backup)
-  // A sample can miss corruption, so only reading the backup itself clears that.
-  if (verdict.defect === known || known === 'Corrupt' || known === 'Contained') return undefined
+  if (verdict.defect === known || known === 'Invalid') return undefined
+  // A sample can miss corruption.
+  if (known === 'Corrupt' && !readsAll(job, backup.repository)) return undefined
   // The backup may have been completed, or found damaged, after the node looked.
   const isNewer = backup.meta.resourceVersion > (job.startRevision ?? 0)
   const isNamed = health?.damaged.some((one) => one.backup === backup.meta.uid)
@@ -78,6 +85,9 @@ export function applyHealth(
     })
   for (const { backup, verdict } of changes.slice(0, BATCH))
     putVerdict(draft, backup.meta.name, verdict)
+  // The cause may have passed, and the next regular scan is hours away.
+  if (changes.length > 0 && job.status.health.some(({ error }) => error))
+    requestScan(draft, job.target, RETRY_MS)
   return changes.length <= BATCH
 }
 
@@ -86,8 +96,8 @@ export function recordDamage(draft: Draft, backup: BackupRecord, jobs: readonly 
   const job = jobs.find(({ status }) => status.failure === 'Damaged')
   if (!job) return
   const [health] = job.status.health ?? []
-  const found = (health && verdictOn(backup, health).defect) ?? 'Corrupt'
-  const defect = defectOf(backup) === 'Corrupt' ? 'Corrupt' : found
+  const found = health ? (verdictOn(backup, health).defect ?? 'Invalid') : 'Corrupt'
+  const defect = found === 'Missing' ? (defectOf(backup) ?? found) : found
   const others = backupsInRepository(draft.state, backup).filter(
     ({ meta }) => meta.uid !== backup.meta.uid,
   )
@@ -115,9 +125,4 @@ export function recordUploadChecks(
   if (!job) return
   const earlier = backupsInRepository(draft.state, backup)
   if (!applyHealth(draft, job, earlier)) requestScan(draft, backup.spec.target)
-  if (job.spec.task.type !== 'Upload' || !job.spec.task.readData) return
-  const contained = earlier.filter(
-    (one) => defectOf(one) === 'Corrupt' && one.meta.resourceVersion <= (job.startRevision ?? 0),
-  )
-  for (const one of contained.slice(0, BATCH)) putBackup(draft, { ...one, defect: 'Contained' })
 }

@@ -5,6 +5,13 @@ import { withNextRun } from './schedule.ts'
 /** A smaller step back, as after a leader change, must not repeat a run. */
 const CLOCK_TOLERANCE_MS = 120_000
 
+const GAP_MS = 12 * 3_600_000
+
+/** Whether a run that starts now is so late that the clock may have jumped ahead. */
+export function followsGap({ status }: ScheduleRecord, now: number): boolean {
+  return now > (status.nextRunAt ?? Infinity) + GAP_MS
+}
+
 /** Whether the time of a past event is too far in the future to be right. */
 export function isMisdated(time: number, now: number): boolean {
   return time > now + CLOCK_TOLERANCE_MS
@@ -18,11 +25,12 @@ export function needsReplanning({ meta, plannedAt, status }: ScheduleRecord, now
 
 /** The schedule with its next true due time, and without waits that end in the false future. */
 export function replan(schedule: ScheduleRecord, now: number): ScheduleRecord {
-  const { heldBefore, progress, status } = schedule
+  const { gapEndedAt = 0, heldBefore, progress, status } = schedule
   const tasks = progress?.tasks.map((task) => ({ ...task, since: Math.min(task.since, now) })) ?? []
   const corrected: ScheduleRecord = {
     ...schedule,
     status: (status.lastSuccessAt ?? 0) > now ? { ...status, lastSuccessAt: now } : status,
+    ...(gapEndedAt > now && { gapEndedAt: now }),
     ...(progress && { progress: { ...progress, tasks } }),
     ...(typeof heldBefore === 'number' && heldBefore > now && { heldBefore: 'NextRun' }),
   }

@@ -39,6 +39,8 @@ export interface ScheduleRecord extends Schedule {
   readonly specRevision: number
   /** When `status.nextRunAt` or the time of a task was last computed. */
   readonly plannedAt?: number
+  /** When a run last started very late. The time before it may be a jump of the clock. */
+  readonly gapEndedAt?: number
   /**
    * Retention spares what was created before this time, because a restore of the cluster state may
    * have undone pins. It is "NextRun" until the first run after the restore.

@@ -106,20 +106,31 @@ export function expiredPointsOf(
 /** The schedule's backups whose volume or VM was deleted more than `keepDeletedDays` ago. */
 export function expiredOfDeletedSources(
   state: StateView,
-  schedule: Schedule,
+  schedule: ScheduleRecord,
   now: number,
 ): Backup[] {
   const { keepDeletedDays, target } = schedule.spec
   if (!keepDeletedDays) return []
   const { name, tenant } = schedule.meta
+  const deadline = now - keepDeletedDays * DAY_MS
   return [...state.table('dataBackup').values()].filter(
     ({ meta, spec, status }) =>
       meta.labels[SCHEDULE_LABEL] === flatName(name) &&
       (tenant === undefined || (!!meta.tenant && isWithin(meta.tenant, tenant))) &&
       spec.target === target &&
       status.phase !== 'Deleting' &&
-      now >= (status.sourceDeletedAt ?? Infinity) + keepDeletedDays * DAY_MS,
+      Math.max(status.sourceDeletedAt ?? Infinity, schedule.gapEndedAt ?? 0) <= deadline &&
+      !status.disks.some(({ volume }) => hasNoOtherBackup(state, volume)),
   )
+}
+
+/** A disk can outlive its VM, whose backups are then its only ones. */
+function hasNoOtherBackup(state: StateView, volume: string): boolean {
+  const isCurrent = (backup: Backup): boolean =>
+    healthOf(backup) === 'Good' &&
+    backup.status.sourceDeletedAt === undefined &&
+    backup.status.disks.some((disk) => disk.volume === volume)
+  return state.volumes.has(volume) && ![...state.table('dataBackup').values()].some(isCurrent)
 }
 
 /** Whether a snapshot or backup may have been pinned after the restored cluster state was saved. */

@@ -7,7 +7,7 @@ import type { Command, CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { requireFound } from '../../common/lookup.ts'
 import { refuseOccupied } from '../../common/refuse.ts'
-import { needsReplanning, replan } from './clock.ts'
+import { followsGap, needsReplanning, replan } from './clock.ts'
 import { CLUSTER_SUBJECT, stepClusterTask } from './cluster-task.ts'
 import type { RunProgress, ScheduleRecord, ScheduleTask } from './records.ts'
 import { stepRecoveryPointTask } from './recovery-point-task.ts'
@@ -84,8 +84,12 @@ function startRun(schedule: ScheduleRecord, now: number): ScheduleRecord {
     failures: [],
   }
   const status = { ...schedule.status, currentRun }
+  const gap = followsGap(schedule, now) && { gapEndedAt: now }
   const hold = schedule.heldBefore === 'NextRun' && { heldBefore: now }
-  return withNextRun({ ...schedule, ...hold, status, progress: { cursor: '', tasks: [] } }, now)
+  return withNextRun(
+    { ...schedule, ...hold, ...gap, status, progress: { cursor: '', tasks: [] } },
+    now,
+  )
 }
 
 function contextOf(draft: Draft, schedule: ScheduleRecord, decide: DecideChecked): TaskContext {
