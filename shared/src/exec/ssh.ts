@@ -114,10 +114,16 @@ export async function connectSsh(address: SshAddress, options: SshOptions): Prom
 async function runScript(client: Client, command: string, run: RemoteRun): Promise<string> {
   const { input = '', onLine, signal } = run
   signal?.throwIfAborted()
+  let given: number | undefined
   const channel = await new Promise<ClientChannel>((resolve, reject) =>
-    client.exec(command, (error, opened) =>
-      error ? reject(unavailable('the connection ended', error)) : resolve(opened),
-    ),
+    client.exec(command, (error, opened) => {
+      if (error) return reject(unavailable('the connection ended', error))
+      // A quick script's exit code can arrive in the same packet, before the promise continues.
+      opened.on('exit', (exitCode: number | null) => {
+        given = exitCode ?? 128
+      })
+      resolve(opened)
+    }),
   )
   let [output, errors] = ['', '']
   channel.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -132,10 +138,6 @@ async function runScript(client: Client, command: string, run: RemoteRun): Promi
   const source = typeof input === 'string' ? Readable.from([Buffer.from(input)]) : input
   source.pipe(channel)
   const code = await new Promise<number | undefined>((resolve, reject) => {
-    let given: number | undefined
-    channel.on('exit', (exitCode: number | null) => {
-      given = exitCode ?? 128
-    })
     // A script that ended early does not read the rest; its exit code tells why.
     channel.on('error', () => undefined).on('close', () => resolve(given))
     source.on('error', reject)
