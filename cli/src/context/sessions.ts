@@ -100,9 +100,15 @@ export async function saveCredentials(
   let name = existing?.name ?? preferredName
   for (let number = 2; !existing && contexts.some((one) => one.name === name); number++)
     name = `${preferredName}-${number}`
-  if (existing && name === file?.currentContext) return { name, path }
+  const added = servers.filter((server) => !existing?.servers.includes(server))
+  if (added.length === 0 && name === file?.currentContext) return { name, path }
   const document = file ? parseDocument(await readText(path)) : new Document({ contexts: [] })
-  if (!existing)
+  if (existing)
+    document.setIn(
+      ['contexts', contexts.indexOf(existing), 'servers'],
+      [...existing.servers, ...added],
+    )
+  else
     document.addIn(
       ['contexts'],
       document.createNode({ name, servers, authority: authorityPem, token }),

@@ -34,6 +34,7 @@ export const NODE_PORTS: readonly string[] = [
 
 const RELEASES = ['debian 12', 'debian 13']
 const NEEDED_BYTES = 2 * 1024 ** 3
+const COORDINATOR_BYTES = 6 * 1024 ** 3
 const SLOW_FSYNC_MS = 25
 /** The setup resolves or replaces the other checks of an enrollment. */
 const ENROLLMENT_CHECKS = ['architecture', 'services', 'clock', 'room']
@@ -96,6 +97,13 @@ export function checkSuitable(
     report.fail(name, `runs ${survey.os}, but the setup needs Debian 12 or 13`)
   if (!facts.record && facts.freeBytes < NEEDED_BYTES)
     report.fail(name, `${size(facts.freeBytes)} free in /var/lib, ${size(NEEDED_BYTES)} needed`)
+  else if (plan.role === 'coordinator' && facts.freeBytes < COORDINATOR_BYTES)
+    report.warn(
+      name,
+      `image downloads may fail with less than ${size(COORDINATOR_BYTES)} free in /var/lib`,
+    )
+  if (facts.links.some(({ leased }) => leased.includes(plan.address)))
+    report.warn(name, 'the address comes from DHCP; reserve it, because it must never change')
   if (!facts.isClockSynchronized)
     report.warn(name, 'the clock is not synchronized; install chrony or systemd-timesyncd')
   if (plan.role !== 'node' && facts.fsyncMs > SLOW_FSYNC_MS)

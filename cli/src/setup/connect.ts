@@ -133,7 +133,10 @@ async function surveyServer(
 ): Promise<Server> {
   await lockServer(host, ssh)
   const survey = await surveyHost(host, coordinators, () => terminal.clock.now())
-  const facts = await readFacts(host)
+  const found = await readFacts(host)
+  // The record of a node whose agent was removed must not select its disks again.
+  const isStale = found.record?.isComplete && survey.agent.clusterId === ''
+  const facts = isStale ? { ...found, record: undefined } : found
   const controlPlane = await inspectServer(host)
   const resolved = await lookup(parseSshAddress(ssh).host, { all: true })
   const name = survey.agent.node || facts.record?.server.name || nodeNameOf(survey.hostName)

@@ -12,8 +12,10 @@ export interface DiskFacts {
   readonly paths: readonly string[]
   /** `blank` means zeros at both ends. `busy` means mounted, held or read-only. */
   readonly state: 'blank' | 'data' | 'partitioned' | 'busy'
-  /** USB and other removable media. */
-  readonly isRemovable: boolean
+  /** Its worldwide ID, if it has one. */
+  readonly wwid: string
+  /** Removable media, and LUNs of a SAN. */
+  readonly isExternal: boolean
 }
 
 /** A network interface. */
@@ -22,6 +24,8 @@ export interface LinkFacts {
   readonly mtuBytes: number
   /** Global IPv4 addresses with their prefix lengths. */
   readonly addresses: readonly string[]
+  /** The addresses that come from DHCP, without prefix lengths. */
+  readonly leased: readonly string[]
 }
 
 /** An IPv4 route, as `ip -j route` prints it. */
@@ -105,7 +109,7 @@ const SCRIPT = String.raw`
       cmp -s -n 1M -i $((size - 1048576)):0 /dev/$name /dev/zero; then state=blank
     else state=data
     fi
-    say disk "$name $state $removable $bus"
+    say disk "$name $state $removable $bus $(cat /sys/block/$name/wwid || cat /sys/block/$name/device/wwid)"
   done
   say record "$(base64 -w0 ${RECORD_FILE})"`
 
@@ -117,7 +121,7 @@ export async function readFacts(host: RemoteHost): Promise<Facts> {
 interface IpLink {
   readonly ifname: string
   readonly mtu: number
-  readonly addr_info: readonly { local: string; prefixlen: number; scope: string }[]
+  readonly addr_info: readonly { local: string; prefixlen: number; scope: string; dynamic?: true }[]
 }
 
 /** Parses the script's "name<TAB>value" lines. */
@@ -153,11 +157,12 @@ function linkOf(link: IpLink): LinkFacts {
   const addresses = link.addr_info
     .filter(({ local, scope }) => isIPv4(local) && scope === 'global')
     .map(({ local, prefixlen }) => `${local}/${prefixlen}`)
-  return { name: link.ifname, mtuBytes: link.mtu, addresses }
+  const leased = link.addr_info.filter(({ dynamic }) => dynamic).map(({ local }) => local)
+  return { name: link.ifname, mtuBytes: link.mtu, addresses, leased }
 }
 
 function diskOf(line: string, links: readonly string[]): DiskFacts {
-  const [name = '', state, removable, bus] = line.split(' ')
+  const [name = '', state, removable, bus = '', wwid = ''] = line.split(' ')
   const prefix = `../../${name} `
   const stable = links
     .filter((link) => link.startsWith(prefix) && !link.includes('/lvm-pv-uuid-'))
@@ -166,6 +171,7 @@ function diskOf(line: string, links: readonly string[]): DiskFacts {
     name,
     paths: [...stable.sort(), `/dev/${name}`],
     state: state as DiskFacts['state'],
-    isRemovable: removable === '1' || bus === 'usb',
+    wwid: /^(naa|eui|uuid)\./.test(wwid) ? wwid : '',
+    isExternal: removable === '1' || ['fc', 'fcoe', 'iscsi', 'usb'].includes(bus),
   }
 }

@@ -91,10 +91,9 @@ function planUplink(servers: readonly Planned[], answers: Answers, report: Repor
     report.fail('', 'the uplink is already set up; change it with keelson router update default')
   if (uplink.kind !== 'bridge') return uplink
   checkUplinkRange(servers, uplink, report)
-  for (const server of servers) {
-    const hasPeer = servers.some((one) => one !== server && one.plan.role === 'coordinator')
-    checkUplinkInterface(server, uplink.interface, hasPeer, report)
-  }
+  // An agent repeats its test after each boot, also while another server is down.
+  const isTestable = servers.filter(({ plan }) => plan.role === 'coordinator').length >= 3
+  for (const server of servers) checkUplinkInterface(server, uplink.interface, isTestable, report)
   return uplink
 }
 
@@ -149,6 +148,6 @@ export function checkUplinkInterface(
   else if (!hasRemoteCoordinator)
     report.fail(
       server.name,
-      `bridging its management interface ${name} needs a second coordinator to test the change; use another interface, or --uplink nat`,
+      `bridging its management interface ${name} needs three coordinators; use another interface, or --uplink nat`,
     )
 }

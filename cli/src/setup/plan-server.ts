@@ -21,7 +21,7 @@ export function contentOf({ survey }: SurveyedServer, disk: DiskFacts): string {
 
 /** The disks that may be used without being named. */
 export function blankDisksOf(server: SurveyedServer): DiskFacts[] {
-  return server.facts.disks.filter((disk) => !disk.isRemovable && contentOf(server, disk) === '')
+  return server.facts.disks.filter((disk) => !disk.isExternal && contentOf(server, disk) === '')
 }
 
 /** Splits "[node:]device". A device's path can contain colons. */
@@ -51,7 +51,7 @@ export function wipesDisks(server: Planned, answers: ServerAnswers): boolean {
   )
 }
 
-/** Refuses entries of --disks that would be ignored or would wipe unnamed disks. */
+/** Refuses shared disks, and entries of --disks that would be ignored or wipe unnamed disks. */
 export function checkDiskAnswers(
   servers: readonly Planned[],
   { disks, wipe }: ServerAnswers,
@@ -63,6 +63,17 @@ export function checkDiskAnswers(
       report.fail('', `--disks names "${node}", which is not one of the storage nodes`)
   if (wipe && (entries.length === 0 || entries.some(({ device }) => device === 'blank')))
     report.fail('', '--wipe needs every disk named in --disks')
+  const owners = new Map<string, string>()
+  for (const server of servers)
+    for (const disk of server.plan.disks.flatMap((path) => findDisk(server, path) ?? [])) {
+      const owner = owners.get(disk.wwid)
+      if (owner)
+        report.fail(
+          server.name,
+          `${disk.name} is the same disk as ${owner} (${disk.wwid}); pools need separate disks`,
+        )
+      else if (disk.wwid) owners.set(disk.wwid, `${disk.name} on ${server.name}`)
+    }
 }
 
 /** Plans a server. The choices of an earlier run stay, because they may have taken effect. */
@@ -78,6 +89,11 @@ export function planServer(
   if (facts.record) {
     const recorded = facts.record.server
     if (!facts.record.isComplete) checkUnchanged(server, recorded, answers, report)
+    if (!facts.record.isComplete && wipesDisks({ ...server, plan: recorded }, answers))
+      report.warn(
+        name,
+        `--wipe DESTROYS the data on ${recorded.disks.join(', ')}, unless the pool exists already`,
+      )
     return { ...recorded, role, labels: { ...recorded.labels, ...labels } }
   }
   const address = chooseAddress(server, answers.clusterNetwork, report)
@@ -112,7 +128,8 @@ function checkUnchanged(
     )
   if (role !== 'witness' && devices.length > 0 && !devices.includes('blank') && !isSame)
     refuse(disks.join(', ') || poolDirectory)
-  if (answers.poolDirectory && devices.length === 0 && disks.length > 0) refuse(disks.join(', '))
+  if (answers.poolDirectory && answers.disks.length === 0 && disks.length > 0)
+    refuse(disks.join(', '))
   if (!overlaps(address, answers.clusterNetwork ?? address)) refuse(address)
   if (!overlaps(replicationAddress, answers.replicationNetwork ?? replicationAddress))
     refuse(`${replicationAddress} for replication`)

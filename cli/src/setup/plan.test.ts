@@ -117,6 +117,12 @@ describe('a new cluster', () => {
     expect(wipesDisks(plan(after(first, false)).servers[0]!, NONE)).toBe(false)
   })
 
+  it('refuses a disk that two servers share, and etcd on two Debian releases', () => {
+    const lun = 'disk\tsdf blank 0 sas naa.6001'
+    const { failures } = plan([server(1, lun), server(2, lun), server(3, 'release\tdebian 13')])
+    expect(failures).toMatch(/n2: sdf is the same disk as sdf on n1.*the same Debian release/s)
+  })
+
   it('avoids routed subnets and local resolvers', () => {
     const { cluster } = plan([server(1, 'routes\t[{"dst":"10.0.0.0/8"}]')])
     expect(cluster).toMatchObject({ subnet: '172.29.0.0/22', dns: ['192.0.2.53'] })
@@ -150,7 +156,7 @@ describe('a new cluster', () => {
 
   it('bridges a management interface only where the agent can roll back', () => {
     const answers = { uplink: 'eno1', uplinkRange: '192.0.2.100-192.0.2.150' }
-    expect(plan(fresh(1), answers).failures).toContain('needs a second coordinator')
+    expect(plan(fresh(1), answers).failures).toContain('needs three coordinators')
     expect(plan(fresh(3), answers)).toMatchObject({
       failures: '',
       cluster: { uplink: { gateway: '192.0.2.254/24' } },
@@ -170,6 +176,15 @@ describe('a repeated run', () => {
     expect(second.servers.map((one) => one.plan).reverse()).toEqual(
       first.servers.map((one) => one.plan),
     )
+  })
+
+  it('does not need a server that has left a finished cluster', () => {
+    const rest = after(plan(fresh(4)), true).slice(1)
+    expect(plan(rest)).toMatchObject({
+      failures: '',
+      isComplete: true,
+      roles: 'coordinator coordinator node',
+    })
   })
 
   it('grows one server to three', () => {

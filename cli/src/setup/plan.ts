@@ -33,26 +33,36 @@ export function planInit<S extends SurveyedServer>(
   answers: Answers,
   report: Report,
 ): InitPlan<S> {
-  const members = surveyed.map(({ name }) => name).sort()
   const previous = recordedPlan(surveyed, 'completedCluster')
-  const roles = assignRoles(surveyed, answers.witness, !sameData(previous?.members, members))
+  const areComplete = surveyed.every(({ facts }) => facts.record?.isComplete)
+  // Other commands add and remove the nodes of a full cluster, so its member list can be outdated.
+  const isFull = previous !== undefined && previous.members.length >= ETCD_MEMBERS
+  const isSettled = isFull && areComplete
+  const members = isSettled ? previous.members : surveyed.map(({ name }) => name).sort()
+  const roles = assignRoles(surveyed, answers.witness, !isFull)
   const servers = surveyed.map((server, index) => {
     const role = roles[index]!
     return { ...server, plan: planServer(server, role, role !== 'witness', answers, report) }
   })
   const storage = servers.filter(({ plan }) => plan.role !== 'witness')
   checkDistinct(servers, report)
-  checkMembership(servers, previous, report)
+  checkMembership(servers, members, previous, report)
   checkDiskAnswers(servers, answers, report)
+  const voters = servers.filter(({ plan }) => plan.role !== 'node')
+  if (!isFull && new Set(voters.map(({ facts }) => facts.release)).size > 1)
+    report.fail('', 'the etcd members need the same Debian release, and thus the same etcd version')
+  if (isFull && voters.some(({ facts }) => !facts.record))
+    report.fail('', 'the control plane is complete; change it with keelson cluster coordinator')
   const drbd = planDrbd(servers, answers, report)
   if (drbd === '8.4' && roles.includes('witness'))
     report.fail('', 'a witness needs DRBD 9, because DRBD 8.4 has no quorum')
-  if (answers.servers.length === 2 && !answers.witness)
+  if (members.length === 2)
     report.warn('', 'two servers have no quorum when one fails; add a third, or a small --witness')
-  const replicas = Math.min(storage.length, drbd === '8.4' ? 2 : 3)
+  const replicas = isSettled ? previous.replicas : Math.min(storage.length, drbd === '8.4' ? 2 : 3)
   const cluster = { members, replicas, ...planNetwork(storage, answers, report) }
-  const isComplete =
-    sameData(cluster, previous) && servers.every(({ facts }) => facts.record?.isComplete)
+  const isComplete = sameData(cluster, previous) && areComplete
+  if (isSettled && !isComplete)
+    report.warn('', 'nodes that are not listed do not get the new uplink')
   return { servers, drbd, cluster, previous, isComplete }
 }
 
@@ -83,6 +93,7 @@ function clusterIdsOf({ controlPlane, survey }: SurveyedServer): string[] {
 
 function checkMembership(
   servers: readonly Planned[],
+  members: readonly string[],
   previous: ClusterPlan | undefined,
   report: Report,
 ): void {
@@ -91,7 +102,7 @@ function checkMembership(
     const { facts, name, plan } = server
     const foreign = clusterIdsOf(server).find((id) => id !== clusterId)
     const absent = (facts.record?.cluster?.members ?? []).filter(
-      (member) => !servers.some((one) => one.name === member),
+      (member) => !members.includes(member),
     )
     if (foreign)
       report.fail(
@@ -101,7 +112,7 @@ function checkMembership(
     else if (absent.length > 0)
       report.fail(
         name,
-        `belongs to a cluster with ${absent.join(', ')}; all its servers must be listed and reachable`,
+        `belongs to a cluster with ${absent.join(', ')}; list all its servers, or use keelson node add`,
       )
     else if (!facts.record && previous?.members.includes(name))
       report.fail(name, 'has been reinstalled; use keelson node add --reinstalled')

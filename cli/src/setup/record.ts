@@ -79,7 +79,9 @@ export function parseRecord(text: string): SetupRecord | undefined {
   }
 }
 
-/** Replaces a server's record. */
-export function writeRecord(host: RemoteHost, record: SetupRecord): Promise<void> {
-  return writeRemoteFile(host, RECORD_FILE, `${JSON.stringify(record, null, 2)}\n`)
+/** Replaces a server's record, once the configuration that it describes is on disk. */
+export async function writeRecord(host: RemoteHost, record: SetupRecord): Promise<void> {
+  await host.run('sync -f /etc')
+  await writeRemoteFile(host, RECORD_FILE, `${JSON.stringify(record, null, 2)}\n`)
+  await host.run('sync /etc/keelson')
 }

@@ -12,6 +12,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { type Client, listPages } from '../../client/index.ts'
 import { outcomeView } from '../../resource/index.ts'
+import { removeSetup } from '../../setup/index.ts'
 import {
   connectHost,
   listTaggedStorage,
@@ -55,6 +56,7 @@ export const unenroll = defineVerb({
       if (flags.dryRun)
         return session.print(outcomeView(`node/${name}`, 'would be taken out', { name }))
       await removeAgent(host)
+      await removeSetup(host)
     } finally {
       host.close()
     }

@@ -1,4 +1,5 @@
 /** `keelson node add`: set up new or reinstalled Debian servers as complete nodes of a cluster. */
+import { isIPv4 } from 'node:net'
 import {
   type Bridge,
   BridgeServiceService,
@@ -56,7 +57,7 @@ import {
 } from '../../verb/index.ts'
 import { AGENT_MACHINE, presenceOf } from '../node/enroll.ts'
 import { withRetries } from './api-session.ts'
-import { connectBridge, connectNat, NAT_BRIDGE, prepareNat } from './networks.ts'
+import { connectBridge, connectNat, NAT_BRIDGE, prepareNat, subnetsOf } from './networks.ts'
 import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
 
 /** What a new node must match. */
@@ -66,6 +67,9 @@ interface ExistingCluster {
   readonly coordinators: readonly string[]
   readonly nodes: readonly Node[]
   readonly bridges: readonly Bridge[]
+  /** The IPv4 addresses of nodes and coordinators. */
+  readonly addresses: readonly string[]
+  readonly hasNat: boolean
   /** Empty if no node has DRBD. */
   readonly drbdVersion: string
 }
@@ -116,9 +120,7 @@ export const add = defineVerb({
     const report = createReport()
     const opened = await openServers(session, urls, { login: flags, coordinators, report, cleanup })
     if (opened.length === 0) refuseFailures(report)
-    const servers = opened.map((one) =>
-      name && !one.facts.record && !one.survey.agent.node ? { ...one, name } : one,
-    )
+    const servers = opened.map((one) => asCandidate(one, name, cluster))
     let answers: AddAnswers = flags
     if (cluster.drbdVersion.startsWith('8.')) answers = { ...answers, drbd: answers.drbd ?? '8.4' }
     if (!flags.yes) answers = await askForDrbd(session, servers, answers)
@@ -131,9 +133,7 @@ export const add = defineVerb({
     refuseFailures(report)
     if (flags.dryRun) return
 
-    const pending = plan.servers.filter(
-      (one) => !one.facts.record?.isComplete || !nodeOf(cluster, one),
-    )
+    const pending = plan.servers.filter((one) => !one.facts.record?.isComplete)
     if (pending.length > 0) await confirmPlan(session, plan, report, answers, flags.yes)
     const api = { ...withRetries(session, client), servers: async () => coordinators }
     await addServers(api, pending, cluster, answers, { agent, drbd: { source: plan.drbd!, files } })
@@ -168,13 +168,28 @@ async function readCluster(client: Client): Promise<ExistingCluster> {
       ),
     (page) => page.bridges,
   )
+  const coordinators = status!.coordinators.map(({ address }) => address)
+  const addresses = [
+    ...coordinators.map((one) => one.replace(/:\d+$/, '')),
+    ...nodes.map((node) => node.status?.replication?.address ?? ''),
+  ]
   return {
     clusterId: status!.clusterId,
-    coordinators: status!.coordinators.map(({ address }) => address),
+    coordinators,
+    addresses: addresses.filter((one) => isIPv4(one)),
+    hasNat: bridges.some(({ meta }) => meta?.name === NAT_BRIDGE),
     nodes,
     bridges,
     drbdVersion: nodes.map((node) => node.status?.replication?.moduleVersion).find(Boolean) ?? '',
   }
+}
+
+/** Applies --name to a new server, and forgets the plan of a node that the cluster has deleted. */
+function asCandidate(server: Server, name: string | undefined, cluster: ExistingCluster): Server {
+  const { facts, survey } = server
+  if (facts.record?.isComplete && !nodeOf(cluster, server))
+    return { ...server, facts: { ...facts, record: undefined } }
+  return name && !facts.record && !survey.agent.node ? { ...server, name } : server
 }
 
 function nodeOf({ nodes }: ExistingCluster, { name }: Server): Node | undefined {
@@ -230,6 +245,12 @@ function planAddition(
         name,
         'is part of an unfinished cluster init; repeat that, or run keelson cluster reset',
       )
+    for (const subnet of cluster.hasNat ? subnetsOf({ ...server, plan }) : [])
+      if (!cluster.addresses.some((address) => cidrContains(subnet, address)))
+        report.warn(
+          name,
+          `to keep VMs from its DRBD ports, add ${subnet} to /etc/keelson/nat.nft on the other nodes`,
+        )
     if (uplink) checkUplinkInterface({ ...server, plan }, uplink, true, report)
     return { ...server, plan }
   })
@@ -260,16 +281,17 @@ async function addServers(
   answers: AddAnswers,
   software: NodeSoftware,
 ): Promise<void> {
-  const { bridges, clusterId } = cluster
+  const { clusterId } = cluster
   const { agent, drbd } = software
-  const hasNat = bridges.some(({ meta }) => meta?.name === NAT_BRIDGE) && answers.uplink !== 'none'
+  const hasNat = cluster.hasNat && answers.uplink !== 'none'
   const record = ({ facts, host, plan }: Planned<Server>, isComplete: boolean): Promise<void> =>
     writeRecord(host, { ...facts.record, server: plan, drbd: drbd.source, isComplete })
   await onEachServer(api, servers, async (server, own) => {
     await record(server, false)
     await prepareServer(own, server, software)
     const needsNat = hasNat && server.plan.role !== 'witness'
-    if (needsNat) await prepareNat(own, server, servers)
+    if (needsNat)
+      await prepareNat(own, server, [...servers.flatMap(subnetsOf), ...cluster.addresses])
     await joinServer(own, server, { agent, answers, clusterId, reinstalled: answers.reinstalled })
     if (needsNat) await connectNat(own, server)
   })

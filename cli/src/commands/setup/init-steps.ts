@@ -22,7 +22,7 @@ import type { Session } from '../../verb/index.ts'
 import { untilHealthy } from '../node/agent-health.ts'
 import { readCredentials, sessionFor } from './api-session.ts'
 import { storeDefaults } from './defaults.ts'
-import { connectBridge, connectNat, createNetworks, prepareNat } from './networks.ts'
+import { connectBridge, connectNat, createNetworks, prepareNat, subnetsOf } from './networks.ts'
 import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
 import { testReplication } from './verify.ts'
 
@@ -139,7 +139,7 @@ async function connectUplink(
   const pending = servers.filter((one) => one.plan.role !== 'witness' && (isChanged || isNew(one)))
   if (uplink.kind === 'nat')
     await onEachServer(api, pending, async (server, own) => {
-      await prepareNat(own, server, servers)
+      await prepareNat(own, server, servers.flatMap(subnetsOf))
       await connectNat(own, server)
     })
   if (uplink.kind === 'bridge')

@@ -1,5 +1,10 @@
 /** `keelson cluster init`: check Debian servers, confirm a plan and build a cluster from them. */
-import { checkControlPlane, findRelease, releaseFlag } from '../../control-plane/index.ts'
+import {
+  checkControlPlane,
+  findRelease,
+  RELEASE_DIRECTORY,
+  releaseFlag,
+} from '../../control-plane/index.ts'
 import { usageError } from '../../errors/index.ts'
 import {
   type Answers,
@@ -24,6 +29,7 @@ import {
 import { agentFlag, findAgent, type PackedAgent } from '../../ssh/index.ts'
 import { defineVerb, mutationFlags, optionalArguments, text, toggle } from '../../verb/index.ts'
 import { AGENT_MACHINE } from '../node/enroll.ts'
+import { programVersion } from '../version/index.ts'
 import { findPublicKeys } from './defaults.ts'
 import { buildCluster, changesControlPlane, controlPlaneOf, openCluster } from './init-steps.ts'
 import { printOutcome } from './verify.ts'
@@ -95,6 +101,18 @@ export const init = defineVerb({
   },
 })
 
+/** New coordinators must run the version of the existing ones. */
+async function checkVersions({ servers }: InitPlan<Server>, report: Report): Promise<void> {
+  for (const { host, name } of servers) {
+    const version = (await host.run(`cat ${RELEASE_DIRECTORY}/VERSION || true`)).trim()
+    if (version !== '' && version !== programVersion())
+      report.fail(
+        name,
+        `runs ${version}, but this CLI is ${programVersion()}; first run keelson cluster upgrade`,
+      )
+  }
+}
+
 async function checkPlan(
   plan: InitPlan<Server>,
   agent: PackedAgent,
@@ -105,5 +123,6 @@ async function checkPlan(
   if (changesControlPlane(plan))
     for (const { server, text } of await checkControlPlane(controlPlaneOf(plan)))
       report.fail(server, text)
+  if (plan.previous && changesControlPlane(plan)) await checkVersions(plan, report)
   await checkConnectivity(plan.servers, report)
 }

@@ -21,6 +21,7 @@ import {
   NAT_GATEWAY,
   NAT_PORT,
   type NetworkPlan,
+  overlaps,
   type Planned,
   rangesOutside,
   type Server,
@@ -35,23 +36,30 @@ import { waitForBridge } from '../bridge/wait.ts'
 import { untilResolved } from './api-session.ts'
 import { DEFAULT_NAME } from './nodes.ts'
 
+const SSH_TIMEOUT_MS = 60_000
+
 /** The bridge of the NAT uplink. */
 export const NAT_BRIDGE = 'br-nat'
 /** The external network of each kind of uplink. */
 export const EXTERNAL_NETWORKS = { nat: 'nat', bridge: 'uplink' } as const
 
-/** Sets up NAT through a node's own address. `peers` are the servers set up with it. */
+/** The subnets of a server's cluster and replication interfaces. */
+export function subnetsOf(server: Planned): string[] {
+  const { address, replicationAddress } = server.plan
+  return [address, replicationAddress].flatMap(
+    (one) => linkWith(server, one)?.addresses.map(subnetOf) ?? [],
+  )
+}
+
+/** Sets up NAT through a node's own address. VMs are kept from the cluster's ports on `peers`. */
 export async function prepareNat(
   session: Session,
   server: Planned<Server>,
-  peers: readonly Planned[],
+  peers: readonly string[],
 ): Promise<void> {
   session.progress.note('setting up NAT')
-  const subnets = peers.flatMap((peer) =>
-    [peer.plan.address, peer.plan.replicationAddress].flatMap(
-      (address) => linkWith(peer, address)?.addresses.map(subnetOf) ?? address,
-    ),
-  )
+  const own = subnetsOf(server)
+  const subnets = [...own, ...peers.filter((peer) => !own.some((one) => overlaps(one, peer)))]
   await installHostNat(server.host, [...new Set(subnets)])
 }
 
@@ -87,7 +95,9 @@ export async function connectBridge(
       if (message.includes('rolled back')) throw new KeelsonError('FAILED_PRECONDITION', message)
       return phase === BridgePhase.BRIDGE_PHASE_READY ? '' : message || 'the bridge is not ready'
     })
-    await scanHostKey(parseSshAddress(ssh), session.terminal.signal)
+    await untilResolved({ ...session, timeoutMs: SSH_TIMEOUT_MS }, () =>
+      scanHostKey(parseSshAddress(ssh), session.terminal.signal).then(() => '', errorChain),
+    )
   } catch (error) {
     await client.call(deleteBridge, DeleteBridgeRequest.fromPartial(key))
     throw new KeelsonError(

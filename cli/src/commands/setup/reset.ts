@@ -45,7 +45,14 @@ export const reset = defineVerb({
     'aside. Debian packages stay installed. Refuses a finished cluster, and one that has ' +
     'volumes or VMs.',
   args: { servers: restArguments('SSH addresses of the servers, including a witness') },
-  flags: { ...loginFlags, yes: toggle('skip the confirmation prompt'), ...mutationFlags },
+  flags: {
+    ...loginFlags,
+    force: toggle(
+      'if a server or the quorum is lost: skip the cluster, and leave pools and bridges in place',
+    ),
+    yes: toggle('skip the confirmation prompt'),
+    ...mutationFlags,
+  },
   examples: ['cluster reset ssh://n1 ssh://n2 ssh://n3 --dry-run', 'cluster reset ssh://n1 --yes'],
   async run({ args, flags, session }) {
     using cleanup = new DisposableStack()
@@ -55,10 +62,10 @@ export const reset = defineVerb({
       report,
       cleanup,
     })
-    for (const server of all) checkResettable(server, all, report)
+    for (const server of all) checkResettable(server, all, flags.force, report)
     refuseFailures(report)
     const servers = all.filter(({ facts }) => facts.record)
-    const enrolled = servers.filter(({ survey }) => survey.agent.clusterId !== '')
+    const enrolled = servers.filter(({ survey }) => survey.agent.clusterId !== '' && !flags.force)
     const credentials = enrolled.length > 0 ? await readCredentials(servers) : undefined
     const api = credentials && sessionFor(session, credentials, cleanup)
     if (api) await checkUnused(api, report)
@@ -90,6 +97,7 @@ export const reset = defineVerb({
 function checkResettable(
   { controlPlane, facts: { record }, name, survey }: Server,
   all: readonly Server[],
+  force: boolean,
   report: Report,
 ): void {
   const isEnrolled = survey.agent.clusterId !== ''
@@ -102,7 +110,8 @@ function checkResettable(
       name,
       'belongs to a finished cluster; use keelson node unenroll or keelson cluster coordinator remove',
     )
-  else if (isEnrolled && absent.length > 0) report.fail(name, `also list ${absent.join(', ')}`)
+  else if (isEnrolled && absent.length > 0 && !force)
+    report.fail(name, `also list ${absent.join(', ')}, or pass --force if it is lost`)
   else if (
     isEnrolled &&
     all.some((one) => ![survey.agent.clusterId, ''].includes(one.survey.agent.clusterId))
