@@ -62,7 +62,7 @@ export type HostOptions = Omit<
   readonly disks: readonly DiskSpec[]
 }
 
-const STATE_BYTES = 4 * GiB
+const STATE_BYTES = 8 * GiB
 
 /** Makes a host with new disks that has no power yet. */
 export async function createHost(options: HostOptions): Promise<LabHost> {

@@ -3,9 +3,14 @@
 import { defineConfig } from 'vitest/config'
 import { WAIT_MS } from './guest-shell.ts'
 
-const DRBD_9 = ['failover', 'interrupted-moves', 'quorum', 'random-faults', 'transitions'].map(
-  (name) => `test/lab/scenarios/${name}.lab.ts`,
-)
+const DRBD_9 = [
+  'cluster-init',
+  'failover',
+  'interrupted-moves',
+  'quorum',
+  'random-faults',
+  'transitions',
+].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 const DRBD_8 = ['suspend', 'unsent-writes'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 
 export default defineConfig({

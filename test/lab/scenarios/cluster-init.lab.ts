@@ -1,0 +1,92 @@
+/**
+ * The first tutorial on three fresh servers with DRBD 9, followed by maintenance and failures while
+ * the guest writes. Each test continues where the previous one ended.
+ */
+import { afterAll, beforeAll, describe, it } from 'vitest'
+import { type FreshCluster, startFreshCluster } from '../fresh-cluster.ts'
+import type { LabHost } from '../index.ts'
+import {
+  cutAllPower,
+  cutLeaderWithVm,
+  type GuestWriter,
+  rebootInMaintenance,
+  reinstallNode,
+  startWriter,
+  untilRedundant,
+} from './cluster-init-faults.ts'
+import {
+  bridgeUplink,
+  checkCluster,
+  checkNat,
+  checkPreflight,
+  checkRepeat,
+  createFirstVm,
+  initCluster,
+} from './cluster-init-setup.ts'
+import { replaceCoordinator, shutDownAndStart } from './day-two-steps.ts'
+
+const SLOW = { timeout: 3_600_000 }
+
+let cluster: FreshCluster
+
+beforeAll(async () => {
+  cluster = await startFreshCluster('cluster-init')
+}, SLOW.timeout)
+afterAll(() => cluster?.[Symbol.asyncDispose]())
+
+describe('the tutorial', SLOW, () => {
+  it('reports all problems before any change', () => checkPreflight(cluster))
+
+  it('sets up the cluster', async () => {
+    await initCluster(cluster)
+    await checkCluster(cluster)
+  })
+
+  it('ends with a command in the guest', () => createFirstVm(cluster))
+  it('gives the guest outside access', () => checkNat(cluster))
+  it('changes nothing when repeated', () => checkRepeat(cluster))
+})
+
+describe('no acknowledged write is lost in', SLOW, () => {
+  let writer: GuestWriter
+  let failed: LabHost
+
+  beforeAll(async () => {
+    writer = startWriter(cluster)
+    await untilRedundant(cluster)
+  })
+  afterAll(() => writer[Symbol.asyncDispose]())
+
+  it.each(['n1', 'n2', 'n3'])('maintenance and a reboot of %s', async (name) => {
+    await rebootInMaintenance(cluster, cluster.lab.host(name))
+    await writer.verify()
+  })
+
+  it('a power cut of the node with the leader and the VM', async () => {
+    failed = await cutLeaderWithVm(cluster, writer)
+    await writer.verify()
+  })
+
+  it('the reinstallation of that node', async () => {
+    await reinstallNode(cluster, failed)
+    await writer.verify()
+  })
+
+  it('the replacement of its coordinator', async () => {
+    await replaceCoordinator(cluster, failed)
+    await untilRedundant(cluster)
+    await writer.verify()
+  })
+
+  it('a power cut of all nodes', () => cutAllPower(cluster, writer))
+
+  it('a shutdown and a cold start', async () => {
+    await shutDownAndStart(cluster)
+    await writer.verify()
+  })
+
+  it('the switch to a bridged uplink', async () => {
+    await bridgeUplink(cluster)
+    await writer.verify()
+  })
+})
