@@ -108,6 +108,13 @@ describe('automatic fencing', () => {
 
   it.each<[string, (scene: Scene, fencer: FakeFencer) => unknown]>([
     ['more than a third', (scene) => scene.hang('n3')],
+    [
+      'may be running',
+      async (scene) => {
+        await scene.cluster.call('DrainNode', { name: 'n3', keepReplicas: true })
+        scene.hang('n3')
+      },
+    ],
     ['is disabled', (scene) => scene.addFencer('f2', { automatic: false })],
     ['no fencer is connected', (_, fencer) => fencer.disconnect()],
     ['wrong password', (_, fencer) => Object.assign(fencer, { fault: () => 'wrong password' })],

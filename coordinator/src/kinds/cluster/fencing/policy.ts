@@ -68,8 +68,9 @@ function isKnownOff(node: Node): boolean {
   return power?.state === 'Off' || currentOffConfirmation(node) !== undefined
 }
 
+/** One that is still powered on may be on the other side of a partition. */
 function isDownForMaintenance(node: Node): boolean {
-  return !node.spec.schedulable && (isKnownOff(node) || node.status.maintenanceUntil !== undefined)
+  return !node.spec.schedulable && isKnownOff(node)
 }
 
 /** Whether a user has powered the node on recently, and its agent has yet to reconnect. */
