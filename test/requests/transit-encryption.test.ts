@@ -119,6 +119,15 @@ it("removes a revoked node's key from its peers, and readmits the node with a ne
   expect(peersOfN0()).toEqual(['n1', 'n2'])
 })
 
+it('pauses the rollout while a key is revoked', async () => {
+  await set(true)
+  await confirm(2, { unreached: ['n0'] })
+  const { admission, pipeline } = cluster.term()
+  await pipeline.submit(admission.plain('RevokeNodeCertificate', 'test', { node: 'n2' }))
+  await confirm(3)
+  expect([phase(), encrypting()]).toEqual(['Enabling', []])
+})
+
 it.each<[string, Partial<Hello>]>([
   ['agent is too old', { capabilities: [] }],
   ['not a routable IPv4', { replication: { ...drbdOf('n2', 9), address: '2001:db8::2' } }],

@@ -62,10 +62,11 @@ function sendMesh(draft: Draft, members: readonly Member[], sentMesh: string): b
 }
 
 /** Whether the node has confirmed its configuration, and reaches all of its peers. */
-export function isTunnelReady({ node, tunnel }: Member, mesh: string): boolean {
+export function isTunnelReady({ isKeyRevoked, node, tunnel }: Member, mesh: string): boolean {
   const { encrypts, failure, reported } = tunnel
   return (
     node.status.phase === 'Online' &&
+    !isKeyRevoked &&
     failure === '' &&
     reported.mesh === mesh &&
     reported.encrypts === encrypts &&
