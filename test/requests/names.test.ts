@@ -264,7 +264,7 @@ describe('a shared network', () => {
       const domains = itemSpecs('port').map((spec) => 'privateDomain' in spec && spec.privateDomain)
       return [...new Set(domains.filter(Boolean))]
     }
-    const unguessable = expect.stringMatching(/^t[0-9a-f]{16}\.internal$/)
+    const unguessable = expect.stringMatching(/^n\d+-[0-9a-f]{16}\.internal$/)
     expect(await domainsWith(false)).toEqual([unguessable, unguessable])
     expect(await domainsWith(true)).toEqual([])
   })

@@ -1,5 +1,4 @@
 /** The names of a network's ports, from which nodes answer DNS and metadata requests. */
-import { createHash } from 'node:crypto'
 import { flatName, localName, scopeOf } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import type { NetworkRecord } from './records.ts'
@@ -25,7 +24,7 @@ function isPrivate({ meta, spec }: NetworkRecord, { tenant }: Port): boolean {
 
 /**
  * The search domain in which a tenant finds its VMs on another's network. OVN gives all ports of a
- * network the same DNS answers, so the domain derives from a UID that other tenants cannot read.
+ * network the same DNS answers, so the domain is part of a random UID that others cannot read.
  */
 export function privateDomainOf(
   state: StateView,
@@ -34,8 +33,7 @@ export function privateDomainOf(
 ): string | undefined {
   if (!isPrivate(network, port)) return undefined
   const secret = state.table('tenant').get(port.tenant)?.meta.uid ?? port.id
-  const digest = createHash('sha256').update(`${network.meta.uid} ${secret}`).digest('hex')
-  return `t${digest.slice(0, 16)}.internal`
+  return `n${network.key}-${secret.replaceAll('-', '').slice(0, 16)}.internal`
 }
 
 /**
