@@ -64,10 +64,12 @@ export function enrollmentHandlers(
         joinSecretSha256: hashSecret(token.secret),
         machineKeySha256: hashSecret(request.machineKey),
       })
-      // A bad request costs no use of the token, and an unknown token costs no signature check.
+      // Failed attempts are rate-limited only afterwards, so a guess must cost no real work.
       const known = pipeline.state.joinTokens.get(token.id)
-      if (known && secretMatches(token.secret, known.secretSha256))
-        await verifiedRequestKey(request.csrPem)
+      if (!known || !secretMatches(token.secret, known.secretSha256))
+        throw new KeelsonError('UNAUTHENTICATED', 'the join token is not known')
+      // A bad request costs no use of the token.
+      await verifiedRequestKey(request.csrPem)
       await pipeline.submit(command)
       const issued = await issue(options, request.node, request.csrPem, 'issuer')
       return { ...issued, clusterId: clusterIdOf(pipeline.state) }
