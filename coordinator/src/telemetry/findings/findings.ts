@@ -9,6 +9,7 @@ import { backupFindings } from './backups.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import type { FindingGroup } from './finding-group.ts'
 import { invalidRecords } from './invalid-records.ts'
+import { isolationFindings } from './isolation.ts'
 import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
@@ -51,6 +52,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...clusterFindings(state, around),
     ...backupFindings(state, around.now),
     ...tenantFindings(state),
+    ...isolationFindings(state),
     ...recoveryFindings(state),
     overdueMaintenance(state, around.now),
     invalidRecords(state),
