@@ -67,9 +67,10 @@ it.each([{ allowUnencrypted: true }, { spec: { ...SPEC, encryption: TPM } }])(
 )
 
 it.each([
-  ['3GiB', 'n2/vault', false],
-  ['512MiB', 'n2/plain', true],
-])('with %s of encrypted space, moves an encrypted replica to %s', async (size, target, warns) => {
+  ['3GiB', 'pool drain n1 vault', 'n2/vault', false],
+  ['3GiB', 'node drain n1', 'n2/vault', false],
+  ['512MiB', 'volume move data --from n1', 'n2/plain', true],
+])('with %s of encrypted space, "%s" moves to %s', async (size, command, target, warns) => {
   const world = createWorld()
   const nodes = ['n1', 'n2', 'n3'].flatMap((node) => [
     `node ${node} --capabilities drbd,luks`,
@@ -86,9 +87,11 @@ it.each([
     'report n3',
     `pool n2 vault LVM ${size} ${encrypted}`,
     'pool n2 plain LVM 100GiB',
-    'volume move data --from n1',
+    command,
   ]
   const output = await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+  for (const operation of world.state.rebalances.sortedIds())
+    world.run('AdvanceRebalance', operation, { operation })
   const { node, pool } = world.state.volumes.get('data')!.status.replicas.at(-1)!
   expect([`${node}/${pool}`, output.includes('ReplicaNotEncrypted')], output).toEqual([
     target,

@@ -107,9 +107,9 @@ export function addReplica(
   putWanted(draft, next, Math.max(volume.spec.replicas, copies.length + 1))
   preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
   const nodes = dataReplicas(next).map(({ node }) => node)
-  warnOfLostEncryption(draft, volume, place)
+  const checked = warnOfLostEncryption(draft, volume, place, report)
   const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
-  return { operation, report: recordPlacementWarnings(draft, `volume/${name}`, report, warnings) }
+  return { operation, report: recordPlacementWarnings(draft, `volume/${name}`, checked, warnings) }
 }
 
 /** Stores a volume with this desired replica count, and notifies all its nodes. */

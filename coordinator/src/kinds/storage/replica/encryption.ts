@@ -1,5 +1,5 @@
 /** Notices when a volume that is encrypted without requiring it gets a replica in a plain pool. */
-import { isDiskful, type Volume } from '@keelson/shared/model'
+import { isDiskful, type PlacementReport, type Volume } from '@keelson/shared/model'
 import { type Draft, poolId, type StateView } from '../../../state/index.ts'
 import type { PoolLocation } from './allocation.ts'
 
@@ -11,11 +11,17 @@ export function isEncryptedAtRest(state: StateView, { status }: Volume): boolean
   return pools.length > 0 && pools.every(({ spec }) => spec.encryption !== undefined)
 }
 
-/** Raises an event if a new replica there is the volume's first unencrypted one. */
-export function warnOfLostEncryption(draft: Draft, volume: Volume, place: PoolLocation): void {
+/** Warns, in an event and in the report, if a replica there is the first unencrypted one. */
+export function warnOfLostEncryption(
+  draft: Draft,
+  volume: Volume,
+  place: PoolLocation,
+  report: PlacementReport,
+): PlacementReport {
   const id = poolId(place.node, place.pool)
   const pool = draft.state.pools.get(id)
-  if (!pool || pool.spec.encryption || !isEncryptedAtRest(draft.state, volume)) return
+  if (!pool || pool.spec.encryption || !isEncryptedAtRest(draft.state, volume)) return report
   const message = `its new replica in pool ${id} is not encrypted; a storage class can require encryption`
   draft.event('Warning', 'ReplicaNotEncrypted', `volume/${volume.meta.name}`, message)
+  return { ...report, summary: `${report.summary}; ${message}` }
 }

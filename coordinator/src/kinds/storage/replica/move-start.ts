@@ -135,8 +135,8 @@ export function beginMove(
   const nodes = replicas.filter((one) => isDiskful(one) && one !== leaving).map(({ node }) => node)
   const demand = demandOfVolume(allowed)
   const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, nodes) : []
-  warnOfLostEncryption(draft, volume, place)
-  return { operation, report: recordPlacementWarnings(draft, subject, report, warnings) }
+  const checked = warnOfLostEncryption(draft, volume, place, report)
+  return { operation, report: recordPlacementWarnings(draft, subject, checked, warnings) }
 }
 
 /** Starts to remove a volume's snapshots from a node that keeps no replica of it. */

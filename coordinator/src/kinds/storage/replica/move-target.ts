@@ -128,6 +128,11 @@ function placeCopy(
     const spec = { ...volume.spec, encrypted: true }
     const { places, report } = findPlace(state, { ...volume, spec }, leaving, target)
     if (places[0]) return { place: places[0], report }
+    // Drains and rebalances plan without this preference. A drain then asks for any target.
+    const isPlanned = leaving !== undefined && target.toNode !== '' && !target.isTargetNamed
+    const anywhere = { ...target, toNode: '', toPool: '' }
+    if (isPlanned && findPlace(state, { ...volume, spec }, leaving, anywhere).places[0])
+      throw nowhere(`volume "${volume.meta.name}" would lose its encryption on ${target.toNode}`)
   }
   const { places, report } = findPlace(state, volume, leaving, target)
   const place = places[0]
