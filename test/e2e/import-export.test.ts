@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { runCli } from '../../cli/src/app/index.ts'
 import {
   descriptor,
+  item,
   packOva,
   streamOptimizedVmdk,
 } from '../../cli/src/commands/vm/import/fixture.ts'
@@ -141,4 +142,19 @@ it('names the missing package when libvirt is to run a VM', async () => {
   const { code, stderr } = await run('vm create web --cpu 1 --memory 64MiB', ADMIN)
   expect(stderr).toContain('install libvirt-daemon-system')
   expect(code).toBe(3)
+})
+
+it('tells a tenant what a dry run would do, and imports a CD read-only', async () => {
+  const iso = Buffer.alloc(2 ** 16)
+  iso.write('\x01CD001\x01', 2 ** 15)
+  const drive = item({ ResourceType: 15, HostResource: 'ovf:/file/cd' })
+  const ovf = descriptor(16, `${drive}<File ovf:id="cd" ovf:href="setup.iso"/>`)
+  packOva(path('cd.ova'), { 'vm.ovf': ovf.replace('ovf:fileRef="file1"', ''), 'setup.iso': iso })
+  await ok('tenant quota shop --storage 1GiB', ADMIN)
+  expect(await ok('vm import setup --from cd.ova --dry-run')).toContain('would be created')
+  const { virtualMachine } = JSON.parse(await ok('vm import setup --from cd.ova -o json'))
+  expect(virtualMachine.spec.disks[2]).toMatchObject({ bus: 'DISK_BUS_SATA', readOnly: true })
+  const { volume } = JSON.parse(await ok('volume show setup-cd -o json'))
+  const data = readFileSync(volume.status.replicas[0].devicePath)
+  expect(data.subarray(0, iso.length).equals(iso)).toBe(true)
 })

@@ -45,6 +45,8 @@ export const COPY_RULES = {
     recovery: DROP,
     relocation: RENEW,
     rollbacks: DROP,
+    defaulted: RENEW,
+    stopGrace: DROP,
   },
   Volume: { meta: KEEP, spec: KEEP, status: RENEW },
   ObjectMeta: {

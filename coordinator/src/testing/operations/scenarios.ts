@@ -80,6 +80,18 @@ function restoreBackup({ run }: ModelCluster): void {
   })
 }
 
+function cloneVm(nodes: readonly string[]): ScenarioStep {
+  return ({ run }) =>
+    run('CloneVirtualMachine', 'twin', {
+      virtualMachine: 'web',
+      snapshot: '',
+      name: 'twin',
+      labels: {},
+      start: false,
+      nodes,
+    })
+}
+
 function applyPlan({ decide, run, stamp }: ModelCluster): void {
   const { drain } = decide({
     type: 'DrainNode',
@@ -190,19 +202,8 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     },
   ],
   VirtualMachineClone: [
-    {
-      prepare: VM,
-      start: [
-        ({ run }) =>
-          run('CloneVirtualMachine', 'twin', {
-            virtualMachine: 'web',
-            snapshot: '',
-            name: 'twin',
-            labels: {},
-            start: false,
-          }),
-      ],
-    },
+    { prepare: VM, start: [cloneVm([])] },
+    { variant: 'on another node', prepare: VM, start: [cloneVm(['d'])] },
   ],
   VolumeExport: [{ start: [({ run }) => run('ExportVolume', 'v', { name: 'v' })] }],
   DiskWipe: [
