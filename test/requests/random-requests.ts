@@ -130,6 +130,9 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
   Router: withSpec('Router', 'router', 8, routerSpec),
   LoadBalancer: withSpec('LoadBalancer', 'loadBalancer', 4, balancerSpec),
   SecurityGroup: withSpec('SecurityGroup', 'securityGroup', 3, groupSpec),
+  SshKey: withSpec('SshKey', 'sshKey', 1, ({ pick }) => ({
+    publicKey: `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${pick(['A', 'B']).repeat(43)}`,
+  })),
   Bridge: withSpec('Bridge', 'ovsBridge', 2, bridgeSpec),
   StorageClass: withSpec('StorageClass', 'class', 1, ({ pick }) => ({ replicas: pick([1, 2, 3]) })),
   HardwareProfile: withSpec('HardwareProfile', 'hardwareProfile', 1, ({ pick }) => ({

@@ -93,6 +93,9 @@ async function startAgent(host: TestNode, server: string, token: string): Promis
   })
   started.defer(agent.stop)
   await agent.start()
+  // The simulated nodes have different CPUs.
+  const label = `node label ${node} cpu-model.node.kubevirt.io/qemu64=true`
+  await until(node, () => ask(label).catch(() => undefined))
 }
 
 /** Plugs in the guest of a running VM. It has an address, but no routes. */
@@ -112,6 +115,8 @@ function startSshd({ name, serve }: Guest): void {
     `AuthorizedKeysFile=${path(`${name}.keys`)}`,
     `SetEnv=GUEST=${name}`,
     'PidFile=none',
+    // Ends the session that the migration cuts off.
+    'ClientAliveInterval=20',
     'StrictModes=no',
   ]
   serve(
@@ -125,7 +130,7 @@ function startSshd({ name, serve }: Guest): void {
 }
 
 async function createVm(name: string, network = 'lan'): Promise<Guest> {
-  const line = `vm create ${name} --cpu 1 --memory 1GiB --network ${network} --login-user root`
+  const line = `vm create ${name} --cpu 1 --memory 1GiB --network ${network} --login-user root --cpu-model qemu64`
   await until('a node that fits', () => ask(line).catch(() => undefined))
   return plug(name)
 }
@@ -146,8 +151,7 @@ beforeAll(async () => {
   await ask('cluster settings set node.offline-after=2m')
   const world = await createTestNodes(2)
   started.defer(world.stop)
-  // h2 comes first, because its simulated CPU is the older one.
-  nodes = world.hosts.toReversed()
+  nodes = world.hosts
   // Both tenants' guests start on the first node, with the same address.
   await startAgent(nodes[0]!, server, token)
   for (const tenant of ['shop', 'blog']) {
@@ -192,9 +196,9 @@ it('keeps tenants and viewers apart, and audits logins', async () => {
 })
 
 it('passes a closed security group, which still stops other guests', async () => {
-  await ask('node cordon h1')
+  await ask('node cordon h2')
   const neighbor = await createVm('shop/other')
-  await ask('node uncordon h1')
+  await ask('node uncordon h2')
   const banner = (): Promise<string> =>
     neighbor.run('timeout', '3', 'bash', '-c', 'head -c 3 </dev/tcp/10.1.0.2/22').catch(() => '')
   await expect.poll(banner).toBe('SSH')
@@ -218,7 +222,7 @@ it('carries more than the flow control window in both directions', async () => {
 it('ends a session at a migration, and connects on the new node', async () => {
   const session = ssh('shop', 'web', `touch ${path('connected')}; cat`)
   await expect.poll(() => existsSync(path('connected'))).toBe(true)
-  await ask('vm move shop/web --to h1')
+  await ask('vm move shop/web --to h2')
   expect((await session).stderr).toContain('has migrated or stopped')
   await shopGuest.unplug()
   startSshd(await plug('shop/web'))

@@ -116,8 +116,6 @@ async function* sshAttempt(
   if (vm.meta.uid !== uid) throw new KeelsonError('ABORTED', `VM "${name}" was deleted`)
   const node = hostOf(vm)
   const target = sshTargetOf(whole, vm)
-  // The node may not have set up the network yet.
-  if (vm.status.phase === 'Starting') return
   const console = dispatcher.openConsole(node, uid, target)
   if (!console)
     throw new KeelsonError(
@@ -136,6 +134,9 @@ async function* sshAttempt(
       hasAnswered = true
       yield { console, output }
     }
+  } catch (error) {
+    // The node of a starting VM may not have set up the network yet.
+    if (hasAnswered || vm.status.phase !== 'Starting') throw error
   } finally {
     unsubscribe()
   }
