@@ -51,6 +51,9 @@ export async function installServer(host: LabHost, { home }: Workstation): Promi
   await host.ok(`set -e
     echo 'deb [trusted=yes] http://${WEB_SERVER}/debian ./' >/etc/apt/sources.list
     echo 'nameserver ${WEB_SERVER}' >/etc/resolv.conf
+    # Packages reload systemd dozens of times. Empty files mask its slow generators.
+    mkdir -p /etc/systemd/system-generators && cd /etc/systemd/system-generators
+    touch $(ls /lib/systemd/system-generators)
     rm /etc/ssh/ssh_host_ed25519_key*
     ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
     systemctl enable -q --now lab-server

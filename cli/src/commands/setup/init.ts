@@ -90,7 +90,7 @@ export const init = defineVerb({
     if (flags.dryRun) return
     if (plan.isComplete) {
       const { api, context } = await openCluster(session, plan, undefined, cleanup)
-      return printOutcome(api, plan, context)
+      return await printOutcome(api, plan, context)
     }
 
     await confirmPlan(session, plan, report, answers, flags.yes)
