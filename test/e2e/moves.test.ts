@@ -117,6 +117,19 @@ describe('an unreplicated volume with snapshots', () => {
     expect(move.code).not.toBe(0)
   })
 
+  it("is copied to the node of its VM's clone", async () => {
+    // These agents have no libvirt, and the VMs never start.
+    await keelson('cluster vm-engine set kubevirt')
+    for (const node of ['e2e', 'second'])
+      await keelson(`node label ${node} machine.keelson.io/emulation=true`)
+    await keelson('vm create web --cpu 1 --memory 128MiB --volume data --halted')
+    await keelson('vm clone web --to copy --node second')
+    expect((await replicaOf('copy-data')).node).toBe('second')
+    expect(await checksum('copy-data')).toBe(sums.current)
+    await keelson('vm delete web copy')
+    await expect.poll(() => filesOn('second')).toEqual({})
+  })
+
   it('leaves a drained node empty, and stays thin', async () => {
     await keelson('node drain e2e')
     expect(await filesOn('e2e')).toEqual({})

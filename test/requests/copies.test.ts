@@ -158,6 +158,19 @@ describe('the placement of a clone', () => {
     },
   )
 
+  it("falls back to the source's node if it fits there", async () => {
+    const compute = { vcpus: 16, memoryBytes: 32 * 2 ** 30 }
+    await using cluster = await withTemplate({ compute, disks: disks(1) })
+    const { agents, call, state } = cluster
+    for (const agent of agents.slice(1)) agent.disconnect()
+    const { operation } = (await call('CloneVirtualMachine', CLONE)) as { operation: string }
+    await cluster.wait(2)
+    await call('CancelOperation', { name: state.volumes.get('copy-d0')!.status.move!.operation })
+    await cluster.wait(3)
+    expect(state.operations.get(operation)?.phase).toBe('Succeeded')
+    expect(getVm(cluster, 'copy').status).toMatchObject({ node: 'n0', phase: 'Running' })
+  })
+
   it('takes as many disks as a new VM', async () => {
     await using cluster = await withTemplate({ disks: disks(16, { replicas: 2 }) })
     await cluster.call('CloneVirtualMachine', CLONE)
@@ -196,6 +209,7 @@ describe('the protection of a storage class or pool', () => {
     for (const name of 'ab') {
       await cluster.run('RestoreBackup', { backup: 'monday', name })
       expect(nodesOf(cluster, `${name}-d0`)).toEqual(['n2'])
+      expect(cluster.state.volumes.get(`${name}-d0`)!.spec.encrypted).toBeUndefined()
     }
     await using fresh = await startBackupCluster(cluster.store, 2)
     await fresh.call('CreateStorageClass', { name: 'vault', spec: { replicas: 1 } })

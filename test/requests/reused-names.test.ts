@@ -8,7 +8,7 @@ import { OWNED_KINDS } from '../../coordinator/src/kinds/index.ts'
 import { KINDS } from '../../coordinator/src/kinds/registry.ts'
 import { deriveDesiredState } from '../../coordinator/src/nodes/dispatch/index.ts'
 import { RECORD_KINDS, type RecordKind } from '../../coordinator/src/state/index.ts'
-import type { BackupCluster } from './backup-cluster.ts'
+import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
 import { nic, vm } from './examples.ts'
 import { NAMES, OWNED, SIZE, startReferringCluster } from './reused-names-cluster.ts'
 
@@ -30,7 +30,7 @@ const MAY_REMAIN: Readonly<Record<keyof typeof NAMES, Readonly<Record<string, st
   },
   node: {
     'generation.id': 'a counter that must never decrease',
-    'joinToken.node': 'issued for a name, before any node has it',
+    'joinToken.node': 'unused, and so meant for the replacement',
     'virtualMachine.spec.rules.': RULE,
     'volume.spec.rules.': RULE,
     'volume.spec.nodes': RULE,
@@ -156,6 +156,9 @@ it('a new tenant has what one with an unused name has', async () => {
   expect(await call('RestoreBackup', restore)).toMatchObject({
     virtualMachine: { meta: { tenant: undefined }, spec: { interfaces: [] } },
   })
+  expect(await call('RestoreBackup', { ...restore, name: 'acme/own' })).toMatchObject({
+    virtualMachine: { meta: { tenant: 'acme' }, spec: { interfaces: [{ name: 'eth0' }] } },
+  })
   const lists = [...Object.keys(OWNED), 'Event', 'Operation', 'Tenant'].map((one) => `List${one}s`)
   for (const method of [...lists, 'ListTenantUsage', 'ListBackupCoverage']) {
     const count = async (tenant: string): Promise<number> =>
@@ -164,6 +167,12 @@ it('a new tenant has what one with an unused name has', async () => {
   }
   expect(await call('ListTenantUsage', { tenant: 'acme' })).toMatchObject({ usage: [] })
   expect(await call('ListTenantUsage', {})).toMatchObject({ usage: [{ tenant: 'acme' }] })
+  await call('CreateVolume', { name: 'new', spec: { ...SIZE, nodes: ['n0'] }, tenant: 'acme' })
+  await run('CreateBackup', { name: 'new', volume: 'new' }, 'acme')
+  await using recovered = await startBackupCluster(store, 2)
+  await recovered.wait(5)
+  expect(recovered.state.table('dataBackup').idsWithPrefix('acme/')).toEqual(['acme/new'])
+  expect(recovered.status('own')?.phase).toBe('Ready')
 })
 
 it('a new VM and volume have no snapshots, backups, floating IP or request IDs', async () => {
@@ -211,4 +220,6 @@ it('a new node is sent nothing of the deleted one', async () => {
   )
   const { items = [], pools, replicas, snapshots } = deriveDesiredState(state, 'n3')
   expect([items, pools, replicas, snapshots].flat()).toEqual([])
+  await call('DeleteNode', { name: 'n3' })
+  expect(state.joinTokens.has(token.id)).toBe(false)
 })

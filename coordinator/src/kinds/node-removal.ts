@@ -19,7 +19,7 @@ export function decideDeleteEmptyNode(
   const decision = decideDeleteNode(state, command)
   const { node } = command
   const things = Map.groupBy(desiredItems(state, node), ({ kind }) => kind)
-  if (things.size === 0) return withoutLastNode(state, node, decision)
+  if (things.size === 0) return withoutReferences(state, node, decision)
   const carried = [...things].map(
     ([kind, { length }]) => `${length} ${kind}${length > 1 ? 's' : ''}`,
   )
@@ -48,18 +48,21 @@ export function decideCleanUpLostNode(
   if (removeOneTrackedAssignment(draft, command.node)) return draft.decision(decision.outcome)
   removeDirectAssignments(draft, command.node)
   const writes = [...decision.writes, ...draft.decision(decision.outcome).writes]
-  return withoutLastNode(state, command.node, { ...decision, writes })
+  return withoutReferences(state, command.node, { ...decision, writes })
 }
 
 /**
- * Stopped VMs would return to a new node of the same name. That is only a preference, so those that
- * do not fit in the transaction keep it.
+ * The old server could take the name again with its join token, and stopped VMs would return to a
+ * new node of that name. The latter is only a preference, so VMs that do not fit in the
+ * transaction keep it.
  */
-function withoutLastNode(state: StateView, node: string, decision: Decision): Decision {
+function withoutReferences(state: StateView, node: string, decision: Decision): Decision {
   const writes = [...state.virtualMachines.entries()].flatMap(([id, vm]): Write | [] => {
     const { lastNode, ...status } = vm.status
     return lastNode === node ? { kind: 'virtualMachine', id, value: { ...vm, status } } : []
   })
+  const token = state.joinTokens.get(state.hostKeys.get(node)?.joinTokenId ?? '')
+  if (token) writes.unshift({ kind: 'joinToken', id: token.id, value: undefined })
   const space = Math.max(0, MAXIMUM_WRITES - decision.writes.length)
   return { ...decision, writes: [...decision.writes, ...writes.slice(0, space)] }
 }

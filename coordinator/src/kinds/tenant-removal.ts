@@ -18,7 +18,7 @@ import {
   storedSchemaVersions,
   type Write,
 } from '../state/index.ts'
-import { decideDeleteTenant } from './cluster/tenant/tenant.ts'
+import { decideDeleteTenant, findTenant } from './cluster/tenant/tenant.ts'
 import { formatIsoDay, usageId } from './cluster/tenant/usage.ts'
 import type { CommandOf, Decision } from './common/command.ts'
 import { includeDecision } from './common/compose.ts'
@@ -63,7 +63,8 @@ function recordDeletion(draft: Draft, tenant: string): void {
   const deletedAt = draft.stamp.now
   const day = formatIsoDay(deletedAt)
   const lastDayUsage = draft.get('tenantUsage', usageId(tenant, day))?.days[day] ?? {}
-  draft.put('deletedTenant', tenant, { deletedAt, lastDayUsage })
+  const { uid } = findTenant(draft.state, tenant).meta
+  draft.put('deletedTenant', tenant, { uid, deletedAt, lastDayUsage })
 }
 
 /** The epoch stays, so other users remain signed in. */

@@ -85,6 +85,8 @@ export interface NextCa {
 /** What a node proves itself with when it enrolls again; only the hash is kept. */
 export interface HostKey {
   readonly machineKeySha256: string
+  /** The token that the node joined with, if it was issued for this name. */
+  readonly joinTokenId?: string
   /** Certificates of a lower generation are revoked; absent if none ever was. */
   readonly certificateGeneration?: number
   /** Present from a revocation until the node is readmitted. */

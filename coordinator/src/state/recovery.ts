@@ -53,6 +53,8 @@ export interface Relocation {
   readonly moves: readonly string[]
   /** Why a move could not start. */
   readonly failure?: string
+  /** The source's pools, if the clone fits there too. It returns there if a move fails. */
+  readonly fallback?: Relocation
 }
 
 /** A VM as it is stored. */

@@ -152,7 +152,12 @@ function noAccess(
     groups.length === 0
       ? `the identity provider sent no groups in the claim "${claim}"`
       : `groups from the identity provider: ${groups.slice(0, MAX_LISTED_GROUPS).join(', ')}${more}`
+  const hint = groups.some((group) => /^\/?tenant-/.test(group))
+    ? [
+        'if a tenant was deleted and created again, its groups need: keelson cluster oidc set --group',
+      ]
+    : []
   return new KeelsonError('PERMISSION_DENIED', `no group of "${user}" grants access to ${scope}`, {
-    details: [unverified ?? detail],
+    details: [unverified ?? detail, ...hint],
   })
 }

@@ -53,6 +53,9 @@ export function copiedVmLabels(
   for (const name of expected.concat(namesSelecting(securityGroups, source.labels)))
     if (!joined.includes(name))
       notes.add(`it is not in security group "${localName(name)}", which protected its source`)
+  const intended = namesSelecting(groups, { ...current, ...requested })
+  for (const name of joined.filter((one) => !intended.includes(one)))
+    notes.add(`it is in security group "${localName(name)}", which its source has left since`)
   const balancers = [...selectorsOf(state, 'loadBalancer', tenant), ...loadBalancers]
   const isExcluded =
     mode === 'replace' ? !takesTraffic(source.labels) : mayTakeTraffic(balancers, labels, requested)
@@ -79,11 +82,12 @@ function mayTakeTraffic(
   labels: Labels,
   requested: Labels,
 ): boolean {
-  // One that is created later for the source would match the inherited labels too.
-  if (isEmpty(requested) && !isEmpty(labels)) return true
-  return balancers
+  const matching = balancers
     .map(({ spec }) => parseSelector(spec.machineSelector))
-    .some((selects) => selects(labels) && (!selects(requested) || selects({})))
+    .filter((selects) => selects(labels))
+  // One that is created later for the source would match the inherited labels too.
+  if (matching.length === 0) return Object.keys(labels).length > Object.keys(requested).length
+  return matching.some((selects) => !selects(requested) || selects({}))
 }
 
 function selectorsOf(

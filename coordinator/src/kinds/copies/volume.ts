@@ -1,7 +1,7 @@
 /** Builds the spec of a volume's copy, which stays encrypted unless the user chooses a class. */
 import { type CopyMode, copyFields } from '@keelson/shared/copies'
 import { type DiskLimits, isDiskful, type Volume, type VolumeSpec } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
+import { type Draft, poolId, type StateView } from '../../state/index.ts'
 
 /** What a volume has from its class and pools. Backups store this. */
 export interface VolumeProtection {
@@ -36,7 +36,17 @@ export interface VolumeSource {
   readonly isClassChosen: boolean
 }
 
-/** The spec of the copy. */
+/**
+ * Call this once a copy is placed. From then on, moves keep it in encrypted pools like any other
+ * volume, so it keeps `spec.encrypted` only if its source had that.
+ */
+export function endEncryptionRequirement(draft: Draft, name: string, source: VolumeSpec): void {
+  const volume = draft.get('volume', name)!
+  const { encrypted, ...spec } = volume.spec
+  if (encrypted && !source.encrypted) draft.put('volume', name, { ...volume, spec })
+}
+
+/** The spec with which the copy is placed. */
 export function copiedVolumeSpec(
   state: StateView,
   mode: CopyMode,

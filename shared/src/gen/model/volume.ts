@@ -36,10 +36,7 @@ export interface VolumeSpec {
   readonly image?: string
   /** Whether deleting the volume is refused. ProtectVolume changes it. */
   readonly deletionProtection?: boolean
-  /**
-   * Use only encrypted pools, even if the class does not require it. A copy of an encrypted volume
-   * gets this setting.
-   */
+  /** Use only encrypted pools, even if the class does not require it. */
   readonly encrypted?: boolean
 }
 

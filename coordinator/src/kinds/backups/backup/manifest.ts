@@ -14,6 +14,7 @@ import {
   localName,
   qualifiedName,
 } from '@keelson/shared/model'
+import { claimsOn } from '../../../operations/index.ts'
 import type { Draft } from '../../../state/index.ts'
 import { isOfDeletedTenant } from '../../cluster/tenant/deleted.ts'
 import type { Labels } from '../../common/command.ts'
@@ -98,6 +99,33 @@ export function importBackup(
   // A record that cannot be encoded would break every listing.
   backupCodec.read(backupCodec.write(backup), 'manifest')
   draft.put('dataBackup', id, backup)
+}
+
+/**
+ * Gives up to `limit` imported backups to the administrator, if other backups show that their
+ * tenant was deleted. A new cluster has no record of that. Returns whether there were any.
+ */
+export function reassignBackupsOfDeletedTenants(draft: Draft, limit: number): boolean {
+  const { state } = draft
+  const backups = [...state.table('dataBackup').values()]
+  const deletions = new Map<string, number>()
+  for (const { namesakeDeletedAt = 0, tenant } of backups.map(sourceOf))
+    if (namesakeDeletedAt > (deletions.get(tenant) ?? 0)) deletions.set(tenant, namesakeDeletedAt)
+  const inherited = backups.filter((backup) => {
+    const { createdAt, deletionRequestedAt, name, tenant } = backup.meta
+    if (!tenant || deletionRequestedAt || backup.uploads.length > 0) return false
+    return (
+      isOfDeletedTenant(state, sourceOf(backup), createdAt, deletions.get(tenant)) &&
+      claimsOn(state, `backup/${name}`).length === 0
+    )
+  })
+  for (const backup of inherited.slice(0, limit)) {
+    const { tenant: _, ...meta } = backup.meta
+    const name = freeId(draft, '', localName(meta.name), meta.uid)
+    draft.remove('dataBackup', meta.name)
+    draft.put('dataBackup', name, { ...backup, meta: { ...meta, name } })
+  }
+  return inherited.length > 0
 }
 
 /** Another target, or this cluster, may have used the name for a different backup. */

@@ -14,7 +14,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
-import { copiedLabels } from '../../copies/index.ts'
+import { copiedLabels, endEncryptionRequirement } from '../../copies/index.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
@@ -35,7 +35,7 @@ export function decideRestoreBackup(
   checkLabels(command.labels)
   const backup = findReadyBackup(state, command.backup)
   const draft = createDraft(state, command.stamp)
-  const { tenant = '' } = backup.meta
+  const tenant = ownerOfRestore(backup, command)
   const context: RestoreContext = { draft, command, backup, tenant, notes: new Set() }
   const saved = command.disk === '' ? savedVmOf(context) : undefined
   const vm = saved && createRestoredVm(context, saved, newId(context, 'virtualMachine', saved.name))
@@ -56,11 +56,20 @@ export function decideRestoreBackup(
   return draft.decision({ name, operation, notes: [...context.notes] })
 }
 
+/** Only administrators see the backup of a deleted tenant, and can give it to the namesake. */
+function ownerOfRestore(backup: BackupRecord, { name }: CommandOf<'RestoreBackup'>): string {
+  const { tenant } = sourceOf(backup)
+  return backup.meta.tenant ?? (scopeOf(name) === tenant ? tenant : '')
+}
+
 /** The networks of a deleted tenant's VM must not be looked up or created in a namesake. */
 function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefined {
   const { vm } = sourceOf(backup)
   if (!vm || vm.tenant === tenant) return vm
   notes.add(`tenant "${vm.tenant}" was deleted, so the VM gets no tenant and no interfaces`)
+  notes.add(
+    `to restore it for the current tenant of that name: --to ${vm.tenant}/${localName(vm.name)}`,
+  )
   return {
     ...vm,
     tenant,
@@ -111,6 +120,8 @@ function createRestoredVolume(context: RestoreContext): NewDisk {
 }
 
 function markRestoring(draft: Draft, backup: BackupRecord, disk: NewDisk): RestoredVolume {
+  const index = backup.status.disks.findIndex(({ name }) => name === disk.name)
+  endEncryptionRequirement(draft, disk.volume, sourceOf(backup).volumes[index]!.spec)
   const volume = draft.get('volume', disk.volume)!
   const nodes = dataReplicas(volume).map(({ node }) => node)
   const node =

@@ -4,6 +4,7 @@
  */
 import type { VirtualMachine, Volume, VolumeSpec } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { type RecordedOwner, recordOwner } from '../../cluster/tenant/deleted.ts'
 import { protectionOf, type VolumeProtection } from '../../copies/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import { type SavedObject, type SavedVm, saveVm, toSavedObject } from './networks/index.ts'
@@ -15,11 +16,8 @@ export interface SavedVolume extends SavedObject<VolumeSpec> {
 }
 
 /** The source of a backup. */
-export type BackupSource = {
+export type BackupSource = Readonly<RecordedOwner> & {
   readonly uid: string
-  readonly tenant: string
-  /** Absent in the backups of earlier releases. */
-  readonly tenantUid?: string
   /** In the order of the backup's disks. */
   readonly volumes: readonly SavedVolume[]
   readonly vm?: SavedVm
@@ -37,11 +35,9 @@ export function describeSource(
   vm: VirtualMachine | undefined,
 ): BackupSource {
   const { tenant = '', uid } = (vm ?? volumes[0]!).meta
-  const tenantUid = state.table('tenant').get(tenant)?.meta.uid
   return {
     uid,
-    tenant,
-    ...(tenantUid && { tenantUid }),
+    ...recordOwner(state, tenant),
     volumes: volumes.map((one) => ({
       ...toSavedObject(one),
       protection: protectionOf(state, one),

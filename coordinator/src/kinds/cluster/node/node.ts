@@ -54,7 +54,10 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   if (again) return draft.decision({ name })
   draft.put('node', name, newNode(command))
   draft.event('Normal', 'NodeEnrolled', `node/${name}`, `joined with token ${token.id}`)
-  draft.put('machine', name, { machineKeySha256: command.machineKeySha256 })
+  draft.put('machine', name, {
+    machineKeySha256: command.machineKeySha256,
+    ...(token.node === name && { joinTokenId: token.id }),
+  })
   if (token.usesLeft !== undefined)
     draft.put('joinToken', token.id, { ...token, usesLeft: token.usesLeft - 1 })
   return draft.decision({ name })

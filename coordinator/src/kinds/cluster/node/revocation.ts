@@ -49,7 +49,12 @@ export function readmitNode(
     .filter(({ spec }) => spec.wipe)
     .map(({ meta }) => meta.uid)
   const hasWiped = wipedPoolUids.length > 0
-  draft.put('machine', node, { ...key, machineKeySha256, ...(hasWiped && { wipedPoolUids }) })
+  draft.put('machine', node, {
+    ...key,
+    machineKeySha256,
+    joinTokenId: token.id,
+    ...(hasWiped && { wipedPoolUids }),
+  })
   if (hasWiped) draft.touchNode(node)
   if (token.usesLeft) draft.put('joinToken', token.id, { ...token, usesLeft: token.usesLeft - 1 })
   draft.event('Normal', 'NodeReadmitted', `node/${node}`, `joined with token ${token.id}`)

@@ -10,25 +10,43 @@ declare module '../../../state/records.ts' {
 
 /** The record of a deletion. */
 export interface DeletedTenant {
+  readonly uid: string
   readonly deletedAt: number
   /** What had been counted for the name on the day of the deletion. */
   readonly lastDayUsage: Readonly<Record<string, number>>
 }
 
-/** A tenant, as data outside the store names it. Earlier releases did not record the UID. */
+/** A tenant as a backup records it. Earlier releases recorded only the name. */
 export interface RecordedOwner {
   readonly tenant: string
   readonly tenantUid?: string
+  /** When an earlier tenant of this name was deleted, if there was one. */
+  readonly namesakeDeletedAt?: number
 }
 
-/** Whether data from `createdAt` may belong to a deleted tenant, and not to its namesake. */
+/** Describes the current tenant of a name. */
+export function recordOwner(state: StateView, tenant: string): RecordedOwner {
+  const tenantUid = state.table('tenant').get(tenant)?.meta.uid
+  const namesakeDeletedAt = state.table('deletedTenant').get(tenant)?.deletedAt
+  return {
+    tenant,
+    ...(tenantUid && { tenantUid }),
+    ...(namesakeDeletedAt && { namesakeDeletedAt }),
+  }
+}
+
+/**
+ * Whether data from `createdAt` may belong to a deleted tenant, and not to its namesake.
+ * `deletedElsewhereAt` is a deletion that only backups record.
+ */
 export function isOfDeletedTenant(
   state: StateView,
-  { tenant, tenantUid }: RecordedOwner,
+  { namesakeDeletedAt = 0, tenant, tenantUid = '' }: RecordedOwner,
   createdAt: number,
+  deletedElsewhereAt = 0,
 ): boolean {
-  const deleted = state.table('deletedTenant').get(tenant)
-  if (!deleted) return false
-  if (tenantUid === undefined) return createdAt <= deleted.deletedAt
-  return tenantUid !== state.table('tenant').get(tenant)?.meta.uid
+  const { deletedAt = 0, uid } = state.table('deletedTenant').get(tenant) ?? {}
+  if (tenantUid === state.table('tenant').get(tenant)?.meta.uid) return false
+  const latest = Math.max(deletedAt, deletedElsewhereAt)
+  return tenantUid === uid || (createdAt <= latest && namesakeDeletedAt < latest)
 }

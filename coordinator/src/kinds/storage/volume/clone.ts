@@ -38,6 +38,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { isUnconstrained } from '../../common/rules.ts'
 import {
   copiedVolumeSpec,
+  endEncryptionRequirement,
   protectionOf,
   requiresEncryption,
   type VolumeSource,
@@ -94,6 +95,7 @@ export function decideRestoreSnapshot(
   const { preferred, spare } = restoreSources(state, snapshot)
   const isCountImplied = !command.replicas && !command.storageClass
   makeOf(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
+  recordProtection(draft, name, source, notes)
   const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
   return draft.decision({ name, operation, notes })
@@ -133,6 +135,7 @@ export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVol
   takeSnapshots(draft, [wanted], {}, sources.length > 1)
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
   makeOf(draft, sources, { meta, spec }, least + sizeBytes)
+  recordProtection(draft, name, volume, notes)
   const message = `copying ${command.volume} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
   return draft.decision({ name, operation, notes })
@@ -150,6 +153,7 @@ export function decideCloneFromHidden(
   const meta = newMeta(name, labels, stamp, originOf(command, source))
   const draft = createDraft(state, stamp)
   makeOf(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
+  recordProtection(draft, name, source, notes)
   const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
   const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
   return draft.decision({ name, operation, notes })
@@ -339,7 +343,7 @@ function requireReplication(state: StateView, node: string, name: string): void 
   )
 }
 
-/** The spec of a volume that starts from a snapshot of another, and the protection that it lacks. */
+/** The spec of a volume that starts from a snapshot of another, and the protection it lacks. */
 function copiedSpec(
   state: StateView,
   source: Volume,
@@ -358,6 +362,18 @@ function copiedSpec(
   const notes = new Set<string>()
   const { rules, ...spec } = copiedVolumeSpec(state, 'clone', wanted, notes, snapshot)
   return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
+}
+
+/** The event reaches the users of clients that show no warnings, such as the CSI driver. */
+function recordProtection(
+  draft: Draft,
+  name: string,
+  source: Volume,
+  notes: readonly string[],
+): void {
+  endEncryptionRequirement(draft, name, source.spec)
+  if (notes.length > 0)
+    draft.event('Warning', 'CopyLessProtected', `volume/${name}`, notes.join('; '))
 }
 
 /** Compares only what a request decides, because the source can change before a retry. */

@@ -1,6 +1,7 @@
 /**
  * The operation that completes a clone. Each volume is copied by an operation of its own, and then
- * moved if the clone was placed on other nodes. If either fails, the clone is deleted.
+ * moved if the clone was placed on other nodes. If that fails, the clone stays with its source if
+ * it fits there, and is deleted otherwise.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -39,7 +40,7 @@ export const vmClone: OperationType<VmRecord, 'Copying'> = {
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
   put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
   stageOf: () => 'Copying',
-  stages: { Copying: { Succeeded: finish, Failed: fail, Cancelled: cancel } },
+  stages: { Copying: { Succeeded: finish, Copying: fallBack, Failed: fail, Cancelled: cancel } },
   claims,
   waitingFor,
   onNodeLost: { Copying: onNodeLost },
@@ -68,7 +69,7 @@ function childOf(state: StateView, volume: Volume): Operation | undefined {
   )
 }
 
-/** Each way to bring one more replica to a planned node. Failure domain rules may allow only some. */
+/** Each way to bring one more replica to a planned node. Placement rules may allow only some. */
 function possibleMoves({ relocation }: VmRecord, volume: Volume): Omit<MoveRequest, 'stamp'>[] {
   const { name } = volume.meta
   const planned = relocation?.replicas.filter((one) => one.volume === name) ?? []
@@ -144,6 +145,15 @@ function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   return [withPlacement(state, arrived, placement, stamp.now), message]
 }
 
+function fallBack(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  const fallback = vm.relocation?.fallback
+  const failure = moveFailure(draft.state, vm)
+  if (!fallback || !failure) return undefined
+  const message = `${failure}, so it stays on ${fallback.node}`
+  draft.event('Warning', 'CloneNotMoved', `vm/${vm.meta.name}`, message)
+  return [{ ...vm, relocation: fallback }]
+}
+
 function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (unfinished(draft.state, vm).length === 0)
     return [
@@ -162,6 +172,10 @@ function failureOf(state: StateView, vm: VmRecord): string | undefined {
     return isEmpty(volume) && (!source || source.status.phase === 'Deleting')
   }
   if (unfinished(state, vm).some(isLost)) return 'the snapshot for the clone failed or was lost'
+  return moveFailure(state, vm)
+}
+
+function moveFailure(state: StateView, vm: VmRecord): string | undefined {
   const ended = vm.relocation?.moves
     .flatMap((name) => state.operations.get(name) ?? [])
     .find(({ phase }) => phase === 'Failed' || phase === 'Cancelled')
@@ -190,7 +204,11 @@ function abandon(draft: Draft, vm: VmRecord, cause: string): readonly [VmRecord,
 }
 
 function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
-  if (!vm.relocation || !cannotHaveRun(draft.state, vm)) return { action: 'wait' }
+  // A move fails by itself when it loses its target.
+  const isTarget = volumesOf(draft.state, vm).some(
+    ({ status }) => status.move?.toNode === loss.node,
+  )
+  if (!vm.relocation || isTarget || !cannotHaveRun(draft.state, vm)) return { action: 'wait' }
   const [record, message] = abandon(draft, vm, loss.message)
   return { action: 'fail', record, message }
 }

@@ -18,6 +18,7 @@ import {
   type Write,
 } from '../../../state/index.ts'
 import { notPlaceable } from '../../common/refuse.ts'
+import { protectionOf } from '../../copies/index.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { transferProblem } from '../../storage/replica/transfer.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
@@ -44,7 +45,8 @@ export function planRelocation(
   const isCompliant = (volume: Volume): boolean => brokenVolumeRules(state, volume).length === 0
   const expected = expectedClones(state)
   const withVolumes = withWrites(state, [...expected, ...draft.decision({}).writes])
-  const fitsInPlace = placeNewVm(withVolumes, request, spec).node !== ''
+  const inPlace = placeNewVm(withVolumes, request, spec)
+  const fitsInPlace = inPlace.node !== ''
   // A replicated volume ties its VM to no single node, so a second copy would gain little.
   const canStay = (volume: Volume): boolean =>
     isReplicated(volume) &&
@@ -68,7 +70,19 @@ export function planRelocation(
       ? []
       : placement.volumes[index]!.map((place) => ({ volume: volume.meta.name, ...place })),
   )
-  return fitsInPlace && replicas.length === 0 ? undefined : { node, reserved, replicas, moves: [] }
+  const relocation: Relocation = { node, reserved, replicas, moves: [] }
+  if (!inPlace.reserved || !volumes.every(isCompliant)) return relocation
+  const fallback: Relocation = {
+    node: inPlace.node,
+    reserved: inPlace.reserved,
+    replicas: volumes.flatMap(currentPlaces),
+    moves: [],
+  }
+  return replicas.length === 0 ? undefined : { ...relocation, fallback }
+}
+
+function currentPlaces(volume: Volume): Relocation['replicas'] {
+  return dataReplicas(volume).map(({ node, pool }) => ({ volume: volume.meta.name, node, pool }))
 }
 
 /** Whether the volume has a data replica on the node. */
@@ -104,7 +118,12 @@ function withNewVolumes(
     if (!volume) return disk
     const { rules: own = NO_RULES } = volume.spec
     const rules = { ...own, excludedNodes: [...own.excludedNodes, ...unusableNodes(state, volume)] }
-    const newVolume = { name: volume.meta.name, keep: false, spec: { ...volume.spec, rules } }
+    const { encrypted } = protectionOf(state, volume)
+    const newVolume = {
+      name: volume.meta.name,
+      keep: false,
+      spec: { ...volume.spec, encrypted, rules },
+    }
     return { ...disk, source: { type: 'NewVolume', newVolume } }
   })
   return { ...spec, disks }

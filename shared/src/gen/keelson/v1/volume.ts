@@ -288,10 +288,7 @@ export interface VolumeSpec {
   deletionProtection?:
     | boolean
     | undefined;
-  /**
-   * Use only encrypted pools, even if the class does not require it. A copy of an encrypted volume
-   * gets this setting.
-   */
+  /** Use only encrypted pools, even if the class does not require it. */
   encrypted?: boolean | undefined;
 }
 
