@@ -244,12 +244,15 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
     node,
   )
   const current = draft.get('snapshot', name)!
-  const { meta, spec, status } = restoreInProgress(draft.state, current)
+  const isRestoring = restoreInProgress(draft.state, current) !== undefined
+  const { meta, spec, status } = isRestoring
     ? current
     : withAdoptedCopies(current, draft.get('volume', current.spec.volume))
   const replicas = status.replicas.filter((replica) => replica.node !== node)
   const next = { meta, spec, status: { ...status, replicas } }
-  for (const copy of current.status.replicas) if (copy.transferOperation) draft.touchNode(copy.node)
+  // A restore can skip its first sync only while all of its replicas have the snapshot.
+  for (const copy of current.status.replicas)
+    if (isRestoring || copy.transferOperation) draft.touchNode(copy.node)
   const left = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
   if (left.length > 0) return putSnapshot(draft, next)
   failOperations(draft, `snapshot/${name}`, `${node} is lost`)

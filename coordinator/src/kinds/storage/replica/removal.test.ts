@@ -1,7 +1,12 @@
 import { RACK_LABEL } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
-import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
+import { keepsDataAndNotifiesNodes } from '../../../testing/operations/checks.ts'
+import {
+  loadCluster,
+  type ModelCluster,
+  prepareCluster,
+} from '../../../testing/operations/index.ts'
 import { dataReplicas } from './preconditions.ts'
 
 /** The target d is complete, and the move waits for a detach from a. */
@@ -144,4 +149,20 @@ it('announces the loss of a restore whose snapshot is only on the lost node', as
   })
   await script('snapshot restore s --volume copy --replicas 2', 'node offline a')
   await expect(script('node lose a')).rejects.toThrow('newest data of copy, v')
+})
+
+it.each([
+  ['a discard ends', 'DRBD 8.4', ['volume move v --from a --to d', 'operation cancel volume/v']],
+  [
+    'a restore loses a snapshot copy',
+    'two replicas',
+    ['snapshot restore s --volume copy', 'node offline a', 'node lose a'],
+  ],
+] as const)('notifies the other replicas when %s', async (_, layout, commands) => {
+  const { save } = await prepareCluster({ layout, prepare: ['snapshot create s --volume v'] })
+  const { script, settle, state } = loadCluster(save(), keepsDataAndNotifiesNodes)
+  await script(...commands)
+  settle()
+  expect(state.runningOperations()).toEqual([])
+  expect(state.volumes.get('v')!.status.discardingNode).toBeUndefined()
 })

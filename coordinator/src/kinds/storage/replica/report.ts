@@ -13,7 +13,7 @@ import {
   wasProvisioned,
 } from '@keelson/shared/model'
 import { type Draft, firstReplica } from '../../../state/index.ts'
-import { withStatus } from './volume-record.ts'
+import { touchNodes, withStatus } from './volume-record.ts'
 
 /** The replica with a report of its node. */
 export function replicaWithReport(replica: Replica, item: ObservedReplica, now: number): Replica {
@@ -126,7 +126,8 @@ export function applyReportToVolume(
   if (began && sourceOf(volume) !== '')
     for (const one of volume.status.replicas)
       if (isDiskful(one) && !wasProvisioned(one)) draft.touchNode(one.node)
-  if (gaveUp) draft.touchNode(seen.node)
+  // The peers lose their permission to promote outdated data.
+  if (gaveUp) touchNodes(draft, volume)
   return withStatus(volume, {
     ...(gaveUp && { discardingNode: undefined }),
     ...(began && { initialized: true }),
