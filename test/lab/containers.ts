@@ -64,6 +64,8 @@ export interface ContainerOptions {
   readonly names: readonly string[]
   /** A root directory, which is not changed. By default, Debian LAB_SUITE. */
   readonly image?: string
+  /** Adds QEMU and a masked libvirtd to the default image. */
+  readonly libvirt?: boolean
   /** The program that `run` starts; the default is this checkout's CLI. */
   readonly cli?: string
 }
@@ -85,7 +87,11 @@ export async function startContainers(options: ContainerOptions): Promise<Contai
   installTools(['test/lab/containers'])
   const image =
     options.image ??
-    (await output(join(ROOT, 'test/lab/image/container'), process.env.LAB_SUITE ?? ''))
+    (await output(
+      join(ROOT, 'test/lab/image/container'),
+      process.env.LAB_SUITE ?? '',
+      options.libvirt ? '--libvirt' : '',
+    ))
   const directory = await mkdtemp('/var/tmp/keelson-')
   const namespace = basename(directory)
   const site: Site = { directory, namespace, image }

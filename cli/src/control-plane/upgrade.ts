@@ -12,7 +12,12 @@ import {
   selectRelease,
 } from './release.ts'
 import { installFiles, type Report, runOn, waitFor } from './server.ts'
-import { installCoordinatorUnit, installEtcdUnits, requireNoCrashLoop } from './services.ts'
+import {
+  installCoordinatorUnit,
+  installEtcdUnits,
+  requireNoCrashLoop,
+  serviceFailure,
+} from './services.ts'
 import { orRetry, readStatus } from './status.ts'
 
 /** A server, and "host:port" of its coordinator in the cluster status. */
@@ -23,6 +28,7 @@ export interface UpgradeTarget extends InspectedServer {
 const DROP_IN = `${COORDINATOR_DROP_INS}/release.conf`
 /** The previous process stays in the cluster status for up to 10 s. */
 const STABLE_MS = 12_000
+const MAX_PROCESSES = 4
 
 /** Whether the server runs this release. */
 export function runsRelease({ role, state }: InspectedServer, release: Release): boolean {
@@ -150,10 +156,14 @@ async function restartAndVerify(
 /** Waits until one process has stayed up, has loaded the state, and the cluster has a leader. */
 async function untilStable(session: Session, server: UpgradeTarget): Promise<void> {
   const { clock } = session.terminal
+  const pids = new Set<string>()
   let seen = { pid: '', since: 0 }
   await waitFor(session, `the coordinator on ${server.name}`, async () => {
     await requireNoCrashLoop(server, 'keelson-coordinator')
     const pid = (await runOn(server, 'systemctl show -P MainPID keelson-coordinator')).trim()
+    // A slow crash loop is rarely seen between two of its starts.
+    if (pids.add(pid).size > MAX_PROCESSES)
+      throw await serviceFailure(server, 'keelson-coordinator')
     if (pid !== seen.pid || pid === '0') seen = { pid, since: clock.now() }
     if (clock.now() - seen.since < STABLE_MS) return false
     const { coordinators, leader } = await orRetry(readStatus(session))

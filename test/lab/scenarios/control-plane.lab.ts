@@ -23,9 +23,10 @@ beforeAll(() => {
   release = build('deploy/pack-coordinator')
 })
 
+/** The server n can run guests. */
 function withServers(...names: string[]): void {
   beforeAll(async () => {
-    lab = await startContainers({ names })
+    lab = await startContainers({ names, libvirt: names.includes('n') })
     await copyFile(release, join(lab.directory, 'this.tgz'))
     await lab.exec(['sh', '-ec', BROKEN_RELEASE, ROOT])
   })
@@ -212,27 +213,42 @@ describe('two servers and a witness', () => {
 
 describe('a single coordinator and a node from the packages of the last release', () => {
   withServers('a', 'b', 'n')
+  /** The process ID of the guest, which has no disk and idles in its firmware. */
+  let guest: string
+  const guests = (): Promise<string> => on('n', "pgrep -f '^[^ ]*qemu.* guest=' || true")
   const untilOnline = (): Promise<void> =>
     expect.poll(() => keelson('node list')).toMatch(/^n +Online/m)
 
-  it('are upgraded, after a rollback to the package', async () => {
+  it('are upgraded under a running guest, after a rollback to the package', async () => {
     await installPrevious('a')
     await copyContext('a')
     await keelson('tenant create shop')
     const { root } = lab.server('n')
     await cp(build('test/lab/image/previous-release'), join(root, 'root'), { recursive: true })
-    await writeFile(join(root, 'root/token'), await keelson('cluster join-token create'))
+    await writeFile(
+      join(root, 'root/token'),
+      JSON.parse(await keelson('cluster join-token create -o json')).token,
+    )
     await on(
       'n',
-      `dpkg -i /root/keelson-agent_*.deb
-      printf 'KEELSON_SERVER=${lab.server('a').address}:7443\\nOPTIONS=--join-token-file /root/token\\n' >/etc/keelson/agent.env
+      `printf '%s\\n' 'namespaces=[]' 'cgroup_controllers=[]' remember_owner=0 >>/etc/libvirt/qemu.conf
+      systemctl unmask libvirtd && systemctl start libvirtd
+      dpkg -i /root/keelson-agent_*.deb
+      printf 'KEELSON_SERVER=${lab.server('a').address}:7443\\nOPTIONS=--join-token-file /root/token --label machine.keelson.io/emulation=true\\n' >/etc/keelson/agent.env
       systemctl enable --now keelson-agent`,
     )
     await untilOnline()
+    await on(
+      'a',
+      'KEELSON_CONFIG=/var/lib/keelson/config.yaml keelson vm create web --cpu 1 --memory 64MiB --timeout 3m',
+    )
+    await expect.poll(guests).not.toBe('')
+    guest = await guests()
     await refused('cluster upgrade --no-agents --release broken.tgz', /was rolled back/)
     const result = JSON.parse(await keelson('cluster upgrade --release this.tgz -o json'))
     expect(result.version).not.toBe('0.3.0')
     expect(result.nodes).toEqual(['n'])
+    expect(await guests()).toBe(guest)
   })
 
   it('move to etcd and to another server, where the agent and the CLI follow', async () => {
@@ -244,14 +260,19 @@ describe('a single coordinator and a node from the packages of the last release'
     await keelson('cluster coordinator add @n --release this.tgz')
     await expectControlPlane('bn')
     await untilOnline()
+    expect(await guests()).toBe(guest)
   })
 
   it('shut down and start in any order', async () => {
     await keelson('cluster shutdown --yes')
     for (const name of 'bn') await lab.server(name).untilOff()
-    const starting = keelson('cluster start')
     for (const name of 'nb') await lab.server(name).boot()
-    expect(await starting).toMatch(/ started$/m)
+    await expect
+      .poll(async () => (await run('cluster start --dry-run')).stdout)
+      .toMatch(/would start 1 VM/)
+    expect(await guests()).toBe('')
+    await keelson('cluster start')
+    expect(await guests()).toMatch(/^\d+$/)
     await expectControlPlane('bn')
   })
 })
