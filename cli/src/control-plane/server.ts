@@ -33,11 +33,14 @@ const PATIENCE_MS = 900_000
 const RETRY_MS = 1_000
 /** The lock of a killed command is released within moments. */
 const LOCK_WAIT_SECONDS = 5
+/** A script outlives a killed command. It holds this lock, for which the next command waits. */
+const STEP_LOCK = '/run/keelson-step.lock'
+const PREAMBLE = `set -e; umask 022; PATH=$PATH:/usr/sbin:/sbin; exec 8>${STEP_LOCK}; flock -s 8`
 
 /** Excludes other commands until the connection closes. Raises FAILED_PRECONDITION. */
 export function lockServer(host: RemoteHost, name: string): Promise<void> {
   const script = `exec 9>/run/keelson-setup.lock
-    if flock -w ${LOCK_WAIT_SECONDS} 9; then echo locked; exec cat; else echo busy; fi`
+    if flock -w ${LOCK_WAIT_SECONDS} 9; then flock ${STEP_LOCK} echo locked; exec cat; else echo busy; fi`
   const busy = new KeelsonError(
     'FAILED_PRECONDITION',
     `another keelson command is changing ${name}`,
@@ -63,10 +66,7 @@ export function runOn(
   script: string,
   input = '',
 ): Promise<string> {
-  return naming(
-    name,
-    host.run(`set -e; umask 022; PATH=$PATH:/usr/sbin:/sbin\n${script}`, { input }),
-  )
+  return naming(name, host.run(`${PREAMBLE}\n${script}`, { input }))
 }
 
 /** Puts a server's name in front of the error of a step. */
