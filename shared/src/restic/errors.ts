@@ -66,7 +66,7 @@ const MEANINGS: readonly Meaning[] = [
   ],
   [
     'Damaged',
-    /ciphertext verification failed|invalid data|invalid hash|index is not complete|not found in (repository|index)|<data\/.*(no such file|does not exist|too short|ReadFull|unexpected EOF)|ReadFull\(<data/,
+    /ciphertext verification failed|nonce is invalid|invalid data|invalid hash|index is not complete|not found in (repository|index)|<data\/.*(no such file|does not exist|too short|ReadFull|unexpected EOF)|ReadFull\(<data/,
     'data in the backup target is missing or corrupt; use another backup',
   ],
 ]

@@ -124,5 +124,8 @@ export function recordUploadChecks(
   const [job] = reports.sort((a, b) => b.updatedAt - a.updatedAt)
   if (!job) return
   const earlier = backupsInRepository(draft.state, backup)
-  if (!applyHealth(draft, job, earlier)) requestScan(draft, backup.spec.target)
+  const hasNews = earlier.some((one) => one.status.phase === 'Ready' && newVerdict(one, job))
+  applyHealth(draft, job, earlier)
+  // The loss may extend to other repositories, or another target may be mounted here.
+  if (hasNews) requestScan(draft, backup.spec.target)
 }
