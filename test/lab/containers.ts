@@ -219,6 +219,7 @@ function createContainer(
       cd ${directory}
       mount -t overlay overlay -o lowerdir=${site.image},upperdir=upper,workdir=work,volatile root
       echo ${name} >${root}/etc/hostname
+      echo 127.0.0.1 localhost >${root}/etc/hosts
       tr -d - </proc/sys/kernel/random/uuid >${root}/etc/machine-id
       rm -f ${root}/etc/ssh/ssh_host_*
       cp ${site.directory}/host-key ${root}/etc/ssh/ssh_host_ed25519_key
