@@ -1,5 +1,5 @@
 /** Staging and expanding with real loop devices and mounts. */
-import { mkdir, mkdtemp, rm, statfs } from 'node:fs/promises'
+import { constants, mkdir, mkdtemp, open, rm, statfs } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -81,14 +81,19 @@ it('does not report an expansion before the device has grown', async () => {
 })
 
 it('mounts its own file system on 4Kn sectors, and explains why another cannot be', async () => {
-  const moveTo4Kn = () => runTool('losetup', '--sector-size', '4096', device)
+  async function setSectorSize(bytes: number) {
+    // A mount namespace that another program created meanwhile keeps its copy of the mount.
+    const claim = async () => (await open(device, constants.O_RDONLY | constants.O_EXCL)).close()
+    await expect.poll(claim).toBeUndefined()
+    await runTool('losetup', '--sector-size', String(bytes), device)
+  }
   await stage()
   await unmount(local, place)
-  await moveTo4Kn()
+  await setSectorSize(4096)
   await stage()
   await unmount(local, place)
-  await runTool('losetup', '--sector-size', '512', device)
+  await setSectorSize(512)
   await runTool('mkfs.xfs', '-q', '-f', '-s', 'size=512', device)
-  await moveTo4Kn()
+  await setSectorSize(4096)
   await expect(stage()).rejects.toThrow('needs sectors of at most 512 bytes')
 })
