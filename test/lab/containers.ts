@@ -186,7 +186,8 @@ function createContainer(
     const script = `exec >${directory}/console.log 2>&1
       for top in ${cgroups}; do mkdir -p $top/${namespace}; echo $$ >$top/${namespace}/cgroup.procs; done
       exec systemd-nspawn --boot --directory ${root} --machine ${namespace} --keep-unit --register=no \\
-        --network-namespace-path /run/netns/${namespace} --link-journal=no --resolv-conf=off --console=read-only`
+        --network-namespace-path /run/netns/${namespace} --link-journal=no \\
+        --resolv-conf=off --console=read-only`
     await removeCgroups()
     nspawn = spawn('sh', ['-ec', script], { stdio: 'ignore' })
     exited = once(nspawn, 'exit')
@@ -226,7 +227,8 @@ function createContainer(
       install -D -m 600 ${site.directory}/.ssh/id_ed25519.pub ${root}/root/.ssh/authorized_keys
       echo 'DefaultEnvironment=${BUSY_MACHINE}' >>${root}/etc/systemd/system.conf
       ip netns add ${namespace}
-      ip -n ${site.namespace} link add to-${name} master lan up type veth peer eth0 netns ${namespace}
+      ip -n ${site.namespace} link add to-${name} master lan up \\
+        type veth peer eth0 netns ${namespace}
       ip -n ${namespace} link set lo up
       ip -n ${namespace} link set eth0 address 02:00:00:00:00:${address.split('.')[3]} up
       ip -n ${namespace} address add ${address}/24 dev eth0

@@ -53,7 +53,8 @@ volumes:
   - { meta: { name: web-root, labels: { backup: daily } }, spec: { sizeBytes: 4GiB } }
 sshKeys:
   - meta: { name: laptop }
-    spec: { publicKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA }
+    spec:
+      publicKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
 securityGroups:
   - meta: { name: web, tenant: shop }
     spec: { machineSelector: tier=web, rules: [{ direction: egress, groups: [db] }] }

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import type { CallContext } from '@keelson/shared/grpc'
 import type { VirtualMachine } from '@keelson/shared/model'
+import { systemClock } from '@keelson/shared/runtime'
 import { beforeEach, expect, it } from 'vitest'
 import { type Console, createConsoles } from '../../nodes/dispatch/index.ts'
 import { createFeed } from '../../store/commit/index.ts'
@@ -37,7 +38,7 @@ function start() {
   }
   const state = { virtualMachines: vms, revision }
   const term = { dispatcher: { openConsole }, pipeline: { feed, state } } as unknown as Term
-  return consoleHandlers(() => term)
+  return consoleHandlers(() => term, systemClock)
 }
 
 /** Reads on in the background; resolves to all that was printed when it is over. */

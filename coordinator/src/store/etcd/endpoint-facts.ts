@@ -1,4 +1,4 @@
-/** Reads what etcd's gRPC API does not report: its certificate's dates and, before 3.6, its quota. */
+/** Reads what etcd's gRPC API omits: its certificate's dates and, before 3.6, its quota. */
 import { get as getPlain } from 'node:http'
 import { get } from 'node:https'
 import { TLSSocket } from 'node:tls'

@@ -319,7 +319,7 @@ export interface VmDefaults {
   readonly memoryBytes: number
   /** Size of a disk from an image, unless the image is larger. */
   readonly diskBytes: number
-  /** Class of a new disk that names no class, pool, nodes or replica count; empty for none. */
+  /** Class of a new disk that names no class, nodes or replica count; empty for none. */
   readonly storageClass: string
   /** Network of a VM without interfaces; empty for none. */
   readonly network: string

@@ -16,9 +16,11 @@ type StatusChanges = {
 /** Changes a target's status. An undefined value removes its field. */
 export function putTargetStatus(draft: Draft, name: string, changes: StatusChanges): void {
   const target = draft.get('dataBackupTarget', name)!
-  const fields = Object.entries({ ...target.status, ...changes })
-  const status = Object.fromEntries(fields.filter(([, value]) => value !== undefined))
-  const next = { ...target, status: status as unknown as BackupTargetStatus }
+  const status: BackupTargetStatus = { ...target.status }
+  for (const [field, value] of Object.entries(changes))
+    if (value === undefined) Reflect.deleteProperty(status, field)
+    else Reflect.set(status, field, value)
+  const next = { ...target, status }
   if (!sameData(next, target)) draft.put('dataBackupTarget', name, next)
 }
 

@@ -825,8 +825,8 @@ export interface UpdateNodeRequest {
     | string
     | undefined;
   /**
-   * Whether the node is a witness; unchanged if absent. FAILED_PRECONDITION while it has VMs, data
-   * replicas or NAT gateways.
+   * Whether the node is a witness; unchanged if absent. FAILED_PRECONDITION while it has VMs, pools
+   * or NAT gateways.
    */
   witness?: boolean | undefined;
 }

@@ -1158,7 +1158,7 @@ export interface VmDefaults {
   memoryBytes: bigint;
   /** Size of a disk from an image, unless the image is larger. */
   diskBytes: bigint;
-  /** Class of a new disk that names no class, pool, nodes or replica count; empty for none. */
+  /** Class of a new disk that names no class, nodes or replica count; empty for none. */
   storageClass: string;
   /** Network of a VM without interfaces; empty for none. */
   network: string;
