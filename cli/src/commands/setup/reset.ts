@@ -31,6 +31,7 @@ import {
 } from '../../setup/index.ts'
 import { recordNode, removeAgent, removeStateBackups } from '../../ssh/index.ts'
 import { defineVerb, mutationFlags, restArguments, type Session, toggle } from '../../verb/index.ts'
+import { waitForPool } from '../pool/wait.ts'
 import { readCredentials, sessionFor, untilResolved } from './api-session.ts'
 import { EXTERNAL_NETWORKS, NAT_BRIDGE } from './networks.ts'
 import { DEFAULT_NAME } from './nodes.ts'
@@ -163,11 +164,8 @@ async function deleteResources(api: Session, servers: readonly Server[]): Promis
           DeleteBridgeRequest.fromPartial({ name, node }),
         ),
       )
-    await untilGone(`the pool of ${node}`, () =>
-      client.call(
-        StoragePoolServiceService.deleteStoragePool,
-        DeleteStoragePoolRequest.fromPartial({ name: DEFAULT_NAME, node }),
-      ),
-    )
+    const request = DeleteStoragePoolRequest.fromPartial({ name: DEFAULT_NAME, node })
+    const deleted = await ifFound(client.call(StoragePoolServiceService.deleteStoragePool, request))
+    if (deleted?.storagePool) await waitForPool(api, deleted.storagePool, 'gone')
   }
 }
