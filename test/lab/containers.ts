@@ -187,7 +187,7 @@ function createContainer(
       for top in ${cgroups}; do mkdir -p $top/${namespace}; echo $$ >$top/${namespace}/cgroup.procs; done
       exec systemd-nspawn --boot --directory ${root} --machine ${namespace} --keep-unit --register=no \\
         --network-namespace-path /run/netns/${namespace} --link-journal=no \\
-        --resolv-conf=off --console=read-only`
+        --capability=CAP_NET_ADMIN --resolv-conf=off --console=read-only`
     await removeCgroups()
     nspawn = spawn('sh', ['-ec', script], { stdio: 'ignore' })
     exited = once(nspawn, 'exit')

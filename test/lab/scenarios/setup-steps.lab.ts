@@ -1,40 +1,11 @@
-/**
- * `cluster init` killed at each step, `cluster reset`, `node add`, and growth with a witness. The
- * servers are containers, so the kernel modules are only pretended and no volume is replicated.
- */
-import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+/** `cluster init` killed at each step, `cluster reset`, `node add`, and growth with a witness. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { type Containers, startContainers } from '../containers.ts'
-
-const NAMES = ['a', 'b', 'c']
-const PREPARE = `
-  echo 'deb [trusted=yes] file:/srv/mirror ./' >/etc/apt/sources.list
-  mkdir -p /sys/module 2>/dev/null || { [ "$(stat -fc %T /sys)" = tmpfs ]; mount -o remount,rw /sys; mkdir /sys/module; }
-  mount -t tmpfs none /sys/module
-  mkdir /sys/module/drbd /sys/module/openvswitch
-  echo 9.3.0 >/sys/module/drbd/version
-  printf '#!/bin/sh\\necho 9.3.0\\n' >/usr/local/sbin/modinfo && chmod +x /usr/local/sbin/modinfo
-  # The agent must not be deceived.
-  mkdir -p /etc/systemd/system/keelson-.service.d
-  printf '[Service]\\nTemporaryFileSystem=/sys/module\\n' >/etc/systemd/system/keelson-.service.d/lab.conf
-  mknod /dev/loop-control c 10 237
-  for minor in $(seq 0 63); do mknod /dev/loop$minor b 7 $minor; done
-  truncate -s 1G /srv/disk && mkfs.ext4 -q /srv/disk && mount -o loop /srv/disk /mnt`
-
-/** Loop devices outlive a container. */
-const DETACH = `systemctl stop keelson-agent || true
-  find /mnt -type f -exec losetup -nO NAME -j {} ';' | xargs -r losetup -d`
+import type { Containers } from '../containers.ts'
+import { build, startFreshContainers } from '../fresh-containers.ts'
 
 let site: Containers
-let image: string
 let nodeFlags: string[]
 let initFlags: string[]
-
-function output(script: string): string {
-  return execFileSync(resolve(import.meta.dirname, '../../..', script), { encoding: 'utf8' }).trim()
-}
 
 const url = (name: string): string => site.server(name).url
 
@@ -53,23 +24,14 @@ async function initUntil(step: string, ...args: string[]): Promise<void> {
 }
 
 beforeAll(async () => {
-  const fresh = output('test/lab/image/fresh')
   nodeFlags =
-    `--pool-directory /mnt/pool --emulation --yes --timeout 4m --agent ${output('deploy/pack-agent')}`.split(
+    `--pool-directory /mnt/pool --emulation --yes --timeout 4m --agent ${build('deploy/pack-agent')}`.split(
       ' ',
     )
-  initFlags = [...nodeFlags, '--uplink', 'none', '--release', output('deploy/pack-coordinator')]
-  image = mkdtempSync('/var/tmp/keelson-image-')
-  execFileSync('unsquashfs', ['-q', '-n', '-f', '-d', image, join(fresh, 'root.squashfs')])
-  cpSync(join(fresh, 'mirror'), join(image, 'srv/mirror'), { recursive: true })
-  site = await startContainers({ names: NAMES, image })
-  for (const name of NAMES) await site.server(name).ok(PREPARE)
+  initFlags = [...nodeFlags, '--uplink', 'none', '--release', build('deploy/pack-coordinator')]
+  site = await startFreshContainers(['a', 'b', 'c'])
 })
-afterAll(async () => {
-  await Promise.allSettled(NAMES.map((name) => site?.server(name).ok(DETACH)))
-  await site?.stop()
-  if (image) rmSync(image, { recursive: true })
-})
+afterAll(() => site?.stop())
 
 it('finishes one server after being killed at each step', async () => {
   for (const step of [
