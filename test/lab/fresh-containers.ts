@@ -19,6 +19,9 @@ const PREPARE = `
   mkdir -p /etc/systemd/system/keelson-.service.d
   printf '[Service]\\nTemporaryFileSystem=/sys/module\\n' >/etc/systemd/system/keelson-.service.d/lab.conf
   mount --bind /proc/sys/net /proc/sys/net && mount -o remount,bind,rw /proc/sys/net
+  # The agent must see the container's interfaces.
+  mkdir /run/sysfs && mount -t sysfs -o ro none /run/sysfs
+  for part in class/net devices; do mount --bind /run/sysfs/$part /sys/$part; done
   mknod /dev/loop-control c 10 237
   for minor in $(seq 0 63); do mknod /dev/loop$minor b 7 $minor; done
   truncate -s 1G /srv/disk && mkfs.ext4 -q /srv/disk && mount -o loop /srv/disk /mnt`

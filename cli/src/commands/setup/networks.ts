@@ -143,6 +143,10 @@ export async function createNetworks(
       updateRouter,
       UpdateRouterRequest.fromPartial({ name, spec: { ...router?.spec, exit: { network } } }),
     )
+  await untilResolved(session, async () => {
+    const status = (await client.call(getRouter, { name })).router?.status
+    return status?.exitNode ? '' : status?.message || 'the router has no gateway node'
+  })
 }
 
 async function createExternalNetwork(client: Client, name: string, uplink: Uplink): Promise<void> {
