@@ -24,13 +24,13 @@ const DISKS = [
 const POOLS = [
   ['thick', 'LVM'],
   ['adopted', 'LVM_THIN'],
-  ['luks-thick', 'LVM'],
   ['zfs', 'ZFS'],
   ['file', 'FILE'],
   ['zfs-thin', 'ZFS_THIN'],
   ['file-thin', 'FILE_THIN'],
-  ['thin', 'LVM_THIN'],
+  ['luks-thick', 'LVM'],
   ['luks-thin', 'LVM_THIN'],
+  ['thin', 'LVM_THIN'],
 ] as const
 /** An emulated pool can miss its deadline, and reports freed space only with its next scan. */
 const TEMPORARY = /has not answered|cannot be placed/
@@ -109,7 +109,7 @@ async function leaveMarker(pool: string, kind: string): Promise<void> {
   await keelson('volume delete bank/secret')
   const isLvm = kind.startsWith('LVM')
   const list = isLvm ? 'lvs' : kind.startsWith('ZFS') ? 'zfs list' : 'find /srv -type f'
-  await n1.waitFor(`sleep 20; ! ${list} | grep trash`)
+  await n1.waitFor(`sleep 10; ! ${list} | grep trash`)
   const disk = pool.startsWith('luks') ? '/dev/mapper/luks-*' : isLvm && n1.disk(pool)
   if (disk) await n1.ok(`dd if=$(ls ${disk}) bs=1M iflag=direct | grep -aqF ${MARKER}`)
 }

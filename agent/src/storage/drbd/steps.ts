@@ -180,7 +180,10 @@ async function resize(subject: ResourceContext): Promise<boolean> {
   if (needsPrimary) await adm(subject, 'primary')
   try {
     const size = `--size=${config.sizeBytes / 1024}k`
-    await context.tools.setup(['resize', String(config.minor), size], { signal })
+    // DRBD 8.4 keeps the size that it last agreed on with a peer, even if it has none.
+    const isAlone = others.length === 0 && context.profile.kind !== 'Full'
+    const flags = isAlone ? [size, '--assume-peer-has-space'] : [size]
+    await context.tools.setup(['resize', String(config.minor), ...flags], { signal })
   } finally {
     if (needsPrimary) await adm(subject, 'secondary')
   }
