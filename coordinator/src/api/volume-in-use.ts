@@ -12,7 +12,8 @@ import type { Term } from './term.ts'
 
 /**
  * Throws FAILED_PRECONDITION, reason `in-use`, if a node reports the volume in use, and NOT_FOUND
- * if it was deleted in the meantime, because its name may have been reused.
+ * if it was deleted in the meantime, because its name may have been reused. A connected node that
+ * does not answer causes UNAVAILABLE.
  */
 export async function refuseInUse({ dispatcher, pipeline }: Term, volume: Volume): Promise<void> {
   const { name } = volume.meta
@@ -42,7 +43,8 @@ export async function whyVolumeBusy(
   const volume = pipeline.state.volumes.get(name)
   if (!volume || !isOpenedDirectly(pipeline.state, volume)) return undefined
   const { node } = volume.status.replicas[0]!
-  const [holder] = (await dispatcher.holdersOf(node, [contentUidOf(volume)])) ?? []
+  // A move destroys nothing, so it may start without an answer.
+  const [holder] = (await dispatcher.holdersOf(node, [contentUidOf(volume)]).catch(() => [])) ?? []
   return (
     holder &&
     `volume "${name}" is not replicated, so it moves offline, but it is in use on ${node}: ${holder}; unmount or close it first`

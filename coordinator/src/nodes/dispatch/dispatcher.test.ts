@@ -344,7 +344,7 @@ describe('reports', () => {
 })
 
 describe('who uses a volume', () => {
-  it('is asked of the host, whose answer counts for a moment', async () => {
+  it('is asked of the node, which may answer slowly', async () => {
     const { connect, dispatcher, clock } = await begin()
     const agent = connect('n0')
     await agent.hello({ tellsHolders: true })
@@ -357,7 +357,7 @@ describe('who uses a volume', () => {
     const late = dispatcher.holdersOf('n0', ['volume-a'])
     await clock.advance(3_000)
     await agent.say({ type: 'holders', id: 2, holders: ['mounted at /srv/db'] })
-    expect(await late).toBeUndefined()
+    expect(await late).toEqual(['mounted at /srv/db'])
   })
 
   it('is not known of hosts that are away, or too old to be asked', async () => {

@@ -14,6 +14,7 @@ import { createAgentRequests } from './agent-requests.ts'
 import { type Console, type ConsoleKind, createConsoles } from './consoles.ts'
 import { createDesiredStateSender } from './desired-state-sender.ts'
 import type { SyncFault } from './faults.ts'
+import { askForHolders, HOLDERS_TIMEOUT_MS } from './holders.ts'
 import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
 import { mergeMetricsWithRates } from './rates.ts'
 import { awaitsReport, recoverNode } from './recovery.ts'
@@ -44,7 +45,7 @@ export interface Dispatcher {
   faults(): readonly SyncFault[]
   /**
    * The current holders of volumes on a node, one sentence each; undefined if the node does not
-   * report them.
+   * report them. Throws like `askForHolders`.
    */
   holdersOf(node: string, volumeUids: readonly string[]): Promise<readonly string[] | undefined>
   /** Opens a VM's console on its node; undefined if the node offers no consoles. */
@@ -63,8 +64,6 @@ export interface Dispatcher {
 
 /** A cached desired state is dropped after this long unchanged, and the next is sent in full. */
 const REMEMBERED_MS = 60_000
-/** A person waits for what depends on the answer. */
-const HOLDERS_MS = 3_000
 const SECOND_HELLO = 'protocol error: the agent sent a second Hello in one session'
 /** Messages that cost less than waiting for a turn does. */
 const AT_ONCE: ReadonlySet<AgentMessage['type']> = new Set(['heartbeat', 'console'])
@@ -74,7 +73,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const { admission, clock, heartbeatIntervalMs, pipeline } = options
   const sessions = new Map<string, Session>()
   const readings = createRecentMetrics()
-  const holders = createAgentRequests<readonly string[]>(clock, HOLDERS_MS)
+  const holders = createAgentRequests<readonly string[]>(clock, HOLDERS_TIMEOUT_MS)
   const screens = createScreenshotRequests(clock)
   const poolKeys = createPoolKeyRequests(clock)
   const consoles = createConsoles()
@@ -137,11 +136,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     accept: (link) => acceptSession((...said) => begin(link, ...said), handle, ended),
     readings,
     faults: () => [...sessions.values()].flatMap(faultsOf),
-    async holdersOf(node, volumeUids) {
-      const session = sessions.get(node)
-      if (!session?.tellsHolders || session.over) return undefined
-      return holders.ask((id) => sendToAgent(session, { type: 'holders', id, volumeUids }))
-    },
+    holdersOf: (node, volumeUids) => askForHolders(holders, sessions.get(node), volumeUids),
     openConsole(node, vmUid, kind) {
       const session = sessions.get(node)
       if (!session || !canOpen(session, kind)) return undefined

@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest'
+import { startTestDispatcher } from './fixture.ts'
+import { HOLDERS_TIMEOUT_MS } from './holders.ts'
+
+it('does not take the silence of a connected node for an unused volume', async () => {
+  using bench = await startTestDispatcher()
+  await bench.connect('n0').hello({ tellsHolders: true })
+  const answer = bench.dispatcher.holdersOf('n0', ['volume-a']).catch((error) => error)
+  await bench.clock.advance(HOLDERS_TIMEOUT_MS)
+  expect(await answer).toMatchObject({ code: 'UNAVAILABLE' })
+})
+
+it('stops waiting when the session ends', async () => {
+  using bench = await startTestDispatcher()
+  await bench.connect('n0').hello({ tellsHolders: true })
+  const answer = bench.dispatcher.holdersOf('n0', ['volume-a'])
+  await bench.connect('n0').hello()
+  await bench.clock.advance(1_000)
+  expect(await answer).toBeUndefined()
+})
