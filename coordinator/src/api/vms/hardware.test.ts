@@ -243,7 +243,11 @@ it('applies the default CPU model only to new VMs that name none', async () => {
     'no node supports',
   )
   await cluster.ask('SetVmDefaults', { cpuModel: 'baseline' })
-  expect(await cluster.ask('GetVmDefaults', {})).toEqual({ cpuModel: 'baseline' })
+  expect(await cluster.ask('GetVmDefaults', {})).toEqual({
+    cpuModel: 'baseline',
+    defaults: { vcpus: 2, memoryBytes: '2147483648' },
+    subnetDefaults: false,
+  })
   for (const name of ['old', 'new', 'new']) await create(name, {}, {})
   await update('new', { vcpus: 3 }, {})
   await create('own', { cpuModel: 'host-model' })

@@ -164,6 +164,8 @@ function creation(
   const { defaulted, spec: asked } = request.kubernetes
     ? { defaulted: [], spec: given }
     : withVmDefaults(pipeline.state, request, given)
+  if (!request.spec?.compute && asked.compute.vcpus === 0)
+    throw new KeelsonError('INVALID_ARGUMENT', 'spec.compute: is missing')
   const spec = completeVmSpec(pipeline.state, request.name, asked, {
     tenant: request.tenant,
     ...originOf(request),
