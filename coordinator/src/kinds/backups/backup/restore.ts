@@ -22,7 +22,7 @@ import { decideCreateVolume } from '../../storage/volume/volume.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
 import { findReadyBackup } from './lookup.ts'
-import type { RestoreContext, SavedVm } from './networks/index.ts'
+import { type RestoreContext, type SavedVm, withoutNetworking } from './networks/index.ts'
 import { restoredVolumeSpec, restoreMode } from './restore-specs.ts'
 import { createRestoredVm } from './restore-vm.ts'
 import { sourceOf } from './source.ts'
@@ -70,14 +70,8 @@ function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefin
   notes.add(
     `to restore it for the current tenant of that name: --to ${vm.tenant}/${localName(vm.name)}`,
   )
-  return {
-    ...vm,
-    tenant,
-    spec: { ...vm.spec, interfaces: [], rules: { ...vm.spec.rules, affinities: [] } },
-    routers: [],
-    securityGroups: [],
-    loadBalancers: [],
-  }
+  const spec = { ...vm.spec, rules: { ...vm.spec.rules, affinities: [] } }
+  return withoutNetworking({ ...vm, tenant, spec })
 }
 
 function newId(
