@@ -150,6 +150,7 @@ it('tells a tenant what a dry run would do, and imports a CD read-only', async (
   const drive = item({ ResourceType: 15, HostResource: 'ovf:/file/cd' })
   const ovf = descriptor(16, `${drive}<File ovf:id="cd" ovf:href="setup.iso"/>`)
   packOva(path('cd.ova'), { 'vm.ovf': ovf.replace('ovf:fileRef="file1"', ''), 'setup.iso': iso })
+  await ok('cluster vm-engine set KubeVirt', ADMIN)
   await ok('tenant quota shop --storage 1GiB', ADMIN)
   expect(await ok('vm import setup --from cd.ova --dry-run')).toContain('would be created')
   const { virtualMachine } = JSON.parse(await ok('vm import setup --from cd.ova -o json'))

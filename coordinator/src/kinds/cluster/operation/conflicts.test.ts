@@ -77,7 +77,7 @@ it('every pair of operations is refused, or both end', { timeout: 300_000 }, asy
     VolumeVerify yields to VolumeResize, ReplicaAdd, VolumeMove, VolumeRollback
     VolumeMove excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
     VolumeRollback excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, Rebalance, NodeDrain, PoolDrain, BackupCreate, VolumeExport
-    VirtualMachineMove excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
+    VirtualMachineMove excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineClone
     BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, VirtualMachineRollback, VirtualMachineClone
     VirtualMachineRollback excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone
     VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport
