@@ -90,3 +90,9 @@ function withReferencedGroups(state: StateView, groups: readonly SecurityGroup[]
     }
   return [...all]
 }
+
+/** The VM without its interfaces, and without the network resources that were saved for them. */
+export function withoutNetworking(vm: SavedVm): SavedVm {
+  const spec = { ...vm.spec, interfaces: [] }
+  return { ...vm, spec, routers: [], securityGroups: [], loadBalancers: [] }
+}
