@@ -40,7 +40,8 @@ const PREAMBLE = `set -e; umask 022; PATH=$PATH:/usr/sbin:/sbin; exec 8>${STEP_L
 /** Excludes other commands until the connection closes. Raises FAILED_PRECONDITION. */
 export function lockServer(host: RemoteHost, name: string): Promise<void> {
   const script = `exec 9>/run/keelson-setup.lock
-    if flock -w ${LOCK_WAIT_SECONDS} 9; then flock ${STEP_LOCK} echo locked; exec cat; else echo busy; fi`
+    if flock -w ${LOCK_WAIT_SECONDS} 9; then flock ${STEP_LOCK} echo locked; exec cat
+    else echo busy; fi`
   const busy = new KeelsonError(
     'FAILED_PRECONDITION',
     `another keelson command is changing ${name}`,
