@@ -66,7 +66,7 @@ it('applies its values', async () => {
   for (const port of [2379, 2380, 7443])
     expect(JSON.stringify(coordinators)).toContain(`-4.keelson-coordinator.keelson.svc:${port}`)
   expect(JSON.stringify(chart['PersistentVolume//keelson-coordinator-5'])).toContain('["e"]')
-  const agent = chart['DaemonSet/keelson/keelson-agent'].spec.template.spec
+  const agent = chart['DaemonSet/keelson-agent/keelson-agent'].spec.template.spec
   expect([agent.volumes.at(-1), agent.containers[0].volumeMounts.at(-1)]).toMatchObject([
     { name: 'backups-0', hostPath: { path: '/mnt/backups' } },
     { name: 'backups-0', mountPath: '/mnt/backups' },
