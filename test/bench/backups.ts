@@ -52,8 +52,7 @@ interface Volume extends AsyncDisposable {
 /** Needs free disk space of the largest volume size plus 3 GiB. */
 export async function benchBackups(note: Note): Promise<void> {
   installTools(['test/bench/backups'])
-  await measureSparseRestore(note)
-  for (const gib of (process.env.BENCH_GIB ?? '1,10').split(',').map(Number).filter(Boolean)) {
+  for (const gib of (process.env.BENCH_GIB ?? '1,10').split(',').map(Number)) {
     const bench: Bench = {
       sizeBytes: gib * GiB,
       location: await mkdtemp(join(tmpdir(), 'keelson-bench-backups-')),
@@ -69,7 +68,8 @@ export async function benchBackups(note: Note): Promise<void> {
 }
 
 /** Both volumes hold 1 GiB, in 64 evenly spaced extents. */
-async function measureSparseRestore(note: Note): Promise<void> {
+export async function benchSparseRestore(note: Note): Promise<void> {
+  installTools(['test/bench/backups'])
   async function restore(sizeBytes: number): Promise<Usage> {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-bench-backups-'))
     const bench: Bench = { sizeBytes, location: directory.path, note }

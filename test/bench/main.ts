@@ -34,6 +34,7 @@ const USUAL = [
   'packing',
   'storage',
   'backups',
+  'sparse-restore',
   'apps',
   'lists',
   'quotas',

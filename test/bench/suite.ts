@@ -8,6 +8,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   agent: async () => (await import('./agent.ts')).benchAgent,
   apps: async () => (await import('./apps.ts')).benchApps,
   backups: async () => (await import('./backups.ts')).benchBackups,
+  'sparse-restore': async () => (await import('./backups.ts')).benchSparseRestore,
   console: async () => (await import('./console.ts')).benchConsole,
   calls: async () => (await import('./calls.ts')).benchCalls,
   cli: async () => (await import('./cli.ts')).benchCli,
