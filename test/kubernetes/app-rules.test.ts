@@ -199,7 +199,7 @@ it('replaces an object with an immutable field, and goes on after a refusal', as
 
 it('deletes claims without an owner by label, unless the app is deleted with orphaning', async () => {
   const claims = `${CORE}/persistentvolumeclaims`
-  for (const name of ['deleted', 'orphaned']) {
+  for (const name of ['deleted', 'orphaned', 'partly']) {
     await order('Etcd', name, {})
     const labels = {
       'apps.cozystack.io/application.kind': 'Etcd',
@@ -211,8 +211,12 @@ it('deletes claims without an owner by label, unless the app is deleted with orp
   }
   await ask('DELETE', pathOf('Etcd', 'deleted'))
   await ask('DELETE', `${pathOf('Etcd', 'orphaned')}?propagationPolicy=Orphan`)
+  // What orphaning leaves while the garbage collector does not watch the operator's kind yet.
+  await ask('PATCH', `${CORE}/secrets/partly-root`, { metadata: { ownerReferences: null } })
+  await ask('DELETE', pathOf('Etcd', 'partly'))
   await expect.poll(async () => (await ask('GET', pathOf('Etcd'))).body.items, POLL).toEqual([])
   expect(await codeOf(`${claims}/deleted`)).toBe(404)
   expect(await codeOf(`${claims}/orphaned`)).toBe(200)
+  expect(await codeOf(`${claims}/partly`)).toBe(200)
   expect(await codeOf(`${CORE}/secrets/orphaned-root`)).toBe(200)
 })

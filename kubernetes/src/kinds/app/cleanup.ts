@@ -3,28 +3,35 @@ import type { Selection } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { appObjectKey, type LiveObjects } from './live.ts'
-import { isOwnedBy, type OwnerApp, pruneAppObjects } from './objects.ts'
+import { CLAIM, isOwnedBy, type OwnerApp, pruneAppObjects } from './objects.ts'
 
 const NOTHING = { objects: new Map(), waiting: new Map() } as const
 
-/** Whether the app was deleted with `--cascade=orphan`, which keeps its servers and data. */
-export async function isOrphaning(
+/** Whether the app is being deleted with `--cascade=orphan`, which keeps its servers and data. */
+export function hasOrphanFinalizer({ metadata }: KubeObject): boolean {
+  return metadata.finalizers?.includes('orphan') ?? false
+}
+
+/**
+ * Detects orphaning after the garbage collector has dropped its finalizer. One object without an
+ * owner is enough, because the collector misses objects and kinds that were only just created.
+ */
+export async function hasOrphans(
   { api }: ControllerContext,
   live: LiveObjects,
   owner: OwnerApp,
-  { metadata }: KubeObject,
 ): Promise<boolean> {
-  if (metadata.finalizers?.includes('orphan')) return true
-  // The garbage collector drops that finalizer once it has removed the owner references.
-  let hasOrphans = false
+  const objects: KubeObject[] = []
   for (const named of owner.recorded.filter(({ hash }) => hash !== undefined)) {
     const kind = await live.kindOf(named)
     const object =
       kind?.namespaced && (await api.get(kind, appObjectKey(kind, owner.namespace, named.name)))
-    if (object && isOwnedBy(owner, object)) return false
-    if (object) hasOrphans = true
+    if (!object) continue
+    // A StatefulSet recreates a deleted claim without an owner.
+    if (named.kind !== CLAIM && !object.metadata.ownerReferences?.length) return true
+    objects.push(object)
   }
-  return hasOrphans
+  return objects.length > 0 && !objects.some((object) => isOwnedBy(owner, object))
 }
 
 /** Deletes the app's own objects, then the selected ones. Returns those selected that it found. */

@@ -19,7 +19,7 @@ import {
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { findNotReadyCause } from './causes.ts'
-import { cleanUp, isOrphaning } from './cleanup.ts'
+import { cleanUp, hasOrphanFinalizer, hasOrphans } from './cleanup.ts'
 import { collectEvidence } from './evidence.ts'
 import { getLiveObjects } from './live.ts'
 import {
@@ -60,6 +60,8 @@ export function createAppController(app: App, world: ControllerContext): Control
   const { objects } = world
   const orders = objects<Order>(kind)
   const live = getLiveObjects(world)
+  /** UIDs by key. The orphan finalizer can come and go between two passes. */
+  const orphaning = new Map<string, string | undefined>()
 
   const ownerOf = (order: Order): OwnerApp => ({
     namespace: order.metadata.namespace ?? '',
@@ -134,10 +136,11 @@ export function createAppController(app: App, world: ControllerContext): Control
     return cause ? requeueDelayMs(order, world.now()) : PERIOD_MS
   }
 
-  async function finalize(order: Order): Promise<number | undefined> {
+  async function finalize(key: string, order: Order): Promise<number | undefined> {
     if (!isHeld(order)) return undefined
     const owner = ownerOf(order)
-    if (!(await isOrphaning(world, live, owner, order))) {
+    const isOrphaning = hasOrphanFinalizer(order) || orphaning.get(key) === order.metadata.uid
+    if (!isOrphaning && !(await hasOrphans(world, live, owner))) {
       const selections = app.cleanup({ name: order.metadata.name, namespace: owner.namespace })
       const remaining = await cleanUp(world, live, owner, selections)
       if (remaining.length > 0) {
@@ -157,7 +160,12 @@ export function createAppController(app: App, world: ControllerContext): Control
   return {
     name: kind.plural,
     follow(look) {
-      orders.onChange(look)
+      orders.onChange((key) => {
+        const order = orders.all().get(key)
+        if (!order) orphaning.delete(key)
+        else if (hasOrphanFinalizer(order)) orphaning.set(key, order.metadata.uid)
+        look(key)
+      })
       live.onChange((owner) => {
         const [ownerKind, key = ''] = owner.split(' ')
         if (ownerKind === app.kind) look(key)
@@ -167,7 +175,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       await orders.listed
       const order = orders.all().get(key)
       if (!order) return undefined
-      if (order.metadata.deletionTimestamp) return finalize(order)
+      if (order.metadata.deletionTimestamp) return finalize(key, order)
       try {
         return await keep(order)
       } catch (error) {

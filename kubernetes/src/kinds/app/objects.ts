@@ -23,7 +23,8 @@ import { appObjectKey, type LiveObjects, TENANT_ANNOTATION } from './live.ts'
 const OLD_HASH = 'apps.keelson.io/hash'
 /** mariadb-operator spells it "inmutable". */
 const IMMUTABLE = /\bi[mn]mutable\b/i
-const CLAIM = 'PersistentVolumeClaim'
+/** The kind that holds an app's data. */
+export const CLAIM = 'PersistentVolumeClaim'
 const WATCH_TIMEOUT_MS = 30_000
 
 /** `id` is the name that the app's file gives it. */
