@@ -55,6 +55,15 @@ function tests(name: TestFilePart, load: number, after: string[] = []): Definiti
   return { name, load, after, topics: [name], command, tests: files, isVitest: true }
 }
 
+/**
+ * Has Node.js load the modules itself, which it cannot do for the console's JSX. Vite's loader
+ * turns each use of an import into a getter call, which slows down CPU-bound tests.
+ */
+function withNodeLoader(part: Definition): Definition {
+  const options = ['--experimental.viteModuleRunner=false', '--experimental.nodeLoader=false']
+  return { ...part, command: [...part.command, ...options] }
+}
+
 /** A command that passes or fails as a whole. */
 function script(name: string, line: string, topics: string[], after: string[] = []): Definition {
   return { name, load: 1, topics, after, command: line.split(' ') }
@@ -63,8 +72,8 @@ function script(name: string, line: string, topics: string[], after: string[] = 
 const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
   test: [
     script('checks', 'make --no-print-directory check', ['checks']),
-    tests('units', 1),
-    tests('programs', 0.9),
+    withNodeLoader(tests('units', 1)),
+    withNodeLoader(tests('programs', 0.9)),
     tests('browser', 0.9),
   ],
   integration: [
