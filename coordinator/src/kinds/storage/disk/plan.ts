@@ -48,9 +48,18 @@ export function planDisks(state: StateView, name: string, spec: StoragePoolSpec)
   })
 }
 
-/** Kernel names change with reboots; links by what the disk itself says do not. */
-export function stablePath({ kernelName, links }: PhysicalDisk): string {
-  return links.find((link) => link.includes('/by-id/')) ?? `/dev/${kernelName}`
+/** udev derives this link from the disk's contents, so it changes when a pool takes the disk. */
+const PHYSICAL_VOLUME_LINK = '/by-id/lvm-pv-uuid-'
+
+/** A path that survives reboots and wiping, if the disk has one. */
+export function stablePath({
+  kernelName,
+  links,
+}: Pick<PhysicalDisk, 'kernelName' | 'links'>): string {
+  const byId = links.find(
+    (link) => link.includes('/by-id/') && !link.includes(PHYSICAL_VOLUME_LINK),
+  )
+  return byId ?? `/dev/${kernelName}`
 }
 
 /** A pool on the node that was created from the disk. */
