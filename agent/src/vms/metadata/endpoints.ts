@@ -75,16 +75,17 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
     return names.map((line) => line.replace(/ .*/, '')).filter((name) => name.startsWith(prefix))
   }
 
-  /** A link with both its ends, or nothing. */
+  /** Creates the veth pair, or completes one whose setup was interrupted. */
   async function connect(name: string, signal: AbortSignal): Promise<void> {
     const link = linkOf(name)
     const peer = ['type', 'veth', 'peer', 'name', 'eth0', 'netns', name]
-    await run(signal, 'ip', 'link', 'add', link, ...peer)
+    const links = await run(signal, 'ip', '-n', name, '-o', 'link', 'show')
+    if (!links.includes('eth0@')) await run(signal, 'ip', 'link', 'add', link, ...peer)
     await run(signal, 'ip', 'link', 'set', link, 'up')
     // Open vSwitch does not finish checksums that were left to the hardware.
     if (node.isUserspace())
       await run(signal, 'ip', 'netns', 'exec', name, 'ethtool', '-K', 'eth0', 'tx', 'off')
-    const own = ['address', 'add', `${METADATA_ADDRESS}/32`, 'dev', 'eth0']
+    const own = ['address', 'replace', `${METADATA_ADDRESS}/32`, 'dev', 'eth0']
     await run(signal, 'ip', '-n', name, ...own)
   }
 
@@ -102,8 +103,8 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
       const link = linkOf(name)
       if (!(await list(signal)).includes(name)) await run(signal, 'ip', 'netns', 'add', name)
       await run(signal, 'ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
-      const links = await run(signal, 'ip', '-n', name, '-o', 'link', 'show')
-      if (!links.includes('eth0@')) await connect(name, signal)
+      const addresses = await run(signal, 'ip', '-n', name, '-o', 'address', 'show')
+      if (!addresses.includes(METADATA_ADDRESS)) await connect(name, signal)
       const mac = metadataMacAddress(key)
       await run(signal, 'ip', '-n', name, 'link', 'set', 'eth0', 'address', mac, 'up')
       for (const subnet of subnets)
