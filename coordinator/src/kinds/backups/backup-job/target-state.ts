@@ -1,4 +1,5 @@
 /** Updates a target's status with what jobs learn about it, and decides when it is scanned. */
+import { compact } from '@keelson/shared/hardware'
 import { type BackupTargetStatus, sameData } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import type { BackupJob, TargetRecord } from './records.ts'
@@ -16,10 +17,7 @@ type StatusChanges = {
 /** Changes a target's status. An undefined value removes its field. */
 export function putTargetStatus(draft: Draft, name: string, changes: StatusChanges): void {
   const target = draft.get('dataBackupTarget', name)!
-  const status: BackupTargetStatus = { ...target.status }
-  for (const [field, value] of Object.entries(changes))
-    if (value === undefined) Reflect.deleteProperty(status, field)
-    else Reflect.set(status, field, value)
+  const status = compact({ ...target.status, ...changes }) as BackupTargetStatus
   const next = { ...target, status }
   if (!sameData(next, target)) draft.put('dataBackupTarget', name, next)
 }
