@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { CONTROL_PLANE_PACKAGES } from '../control-plane/index.ts'
 import { unreadableFileError, usageError } from '../errors/index.ts'
-import { ensurePackages } from '../ssh/index.ts'
+import { checkNextKernel, ensurePackages } from '../ssh/index.ts'
 import type { Session } from '../verb/index.ts'
 import type { Server } from './connect.ts'
 import { removeHostNat } from './host-nat.ts'
@@ -23,11 +23,12 @@ const STORAGE = [
 ]
 const VMS = ['libvirt-clients', 'libvirt-daemon-system', 'ovmf', 'qemu-system-x86', 'swtpm-tools']
 const IMAGES = ['qemu-utils', 'xz-utils', 'zstd']
-const NETWORKS = ['nftables', 'openvswitch-switch', 'ovn-central', 'ovn-host']
+const NETWORKS = ['ethtool', 'nftables', 'openvswitch-switch', 'ovn-central', 'ovn-host']
 
 /**
  * Open vSwitch must release a bridged management interface at boot, or the server is unreachable
- * without its agent. LVM must not activate the volume groups inside guests' disks.
+ * without its agent. LVM must not activate the volume groups inside guests' disks. On a plain
+ * `reboot`, libvirt would otherwise wait up to five minutes for each guest in turn.
  */
 const CONFIGURE = `set -e
   grep -qs '^[^#]*--delete-transient-ports' /etc/default/openvswitch-switch || {
@@ -36,6 +37,8 @@ const CONFIGURE = `set -e
   }
   lvmconfig devices/global_filter >/dev/null 2>&1 ||
     echo 'devices { global_filter = [ "r|^/dev/drbd.*|", "r|^/dev/zd.*|", "r|^/dev/loop.*|" ] }' >>/etc/lvm/lvmlocal.conf
+  grep -qs '^PARALLEL_SHUTDOWN=' /etc/default/libvirt-guests ||
+    printf '\\nPARALLEL_SHUTDOWN=1000\\n' >>/etc/default/libvirt-guests
   systemctl start libvirtd openvswitch-switch`
 
 function packagesOf(role: Role): string[] {
@@ -79,6 +82,8 @@ export async function installSoftware(
   if (plan.role !== 'witness') await host.run(CONFIGURE)
   progress.note('setting up DRBD')
   await installDrbd(host, server, drbd, progress.show)
+  const problem = await checkNextKernel(host)
+  if (problem) progress.warn(`${server.name}: ${problem}`)
 }
 
 /** Removes the NAT and the record of a setup. Debian packages stay installed. */

@@ -3,9 +3,11 @@
  */
 export * from './address.ts'
 export * from './agent-files.ts'
+export * from './artifact.ts'
 export * from './connect.ts'
 export * from './enrollment-steps.ts'
 export * from './known-hosts.ts'
+export * from './next-kernel.ts'
 export * from './packages.ts'
 export * from './packed-agent.ts'
 export * from './preflight.ts'

@@ -1,23 +1,14 @@
 /** Finds or builds the agent executable, uploads it over SSH and rolls it back. */
-import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { stat } from 'node:fs/promises'
-import { resolve } from 'node:path'
 import { PassThrough, pipeline } from 'node:stream'
-import { fileURLToPath } from 'node:url'
 import { createGzip } from 'node:zlib'
-import { KeelsonError } from '@keelson/shared/errors'
-import { createLocalRunner, type RemoteHost } from '@keelson/shared/exec'
+import type { RemoteHost } from '@keelson/shared/exec'
 import { type Session, text } from '../verb/index.ts'
 import { AGENT_DIRECTORY, readRollbackDropIn, UNIT_DROP_IN_DIRECTORY } from './agent-files.ts'
+import { type Artifact, findArtifact } from './artifact.ts'
 
 /** An executable as `make agent` makes it. */
-export interface PackedAgent {
-  readonly file: string
-  /** SHA-256, hexadecimal. */
-  readonly digest: string
-  readonly sizeBytes: number
-}
+export type PackedAgent = Artifact
 
 /** The flag of every command that installs the agent on nodes. */
 export const agentFlag = text(
@@ -29,31 +20,10 @@ export const agentFlag = text(
 )
 
 const PACK = new URL('../../../deploy/pack-agent', import.meta.url)
-const PACKING_TIMEOUT_MS = 600_000
 
 /** The executable given, or one packed now. Raises INVALID_ARGUMENT when it cannot be read. */
-export async function findAgent(session: Session, given: string | undefined): Promise<PackedAgent> {
-  const file = given ? resolve(session.terminal.directory, given) : await packAgent(session)
-  const hash = createHash('sha256')
-  try {
-    for await (const chunk of createReadStream(file)) hash.update(chunk)
-    return { file, digest: hash.digest('hex'), sizeBytes: (await stat(file)).size }
-  } catch (cause) {
-    throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${file}`, { cause })
-  }
-}
-
-/** Packs the agent of this version, unless that has been done, and says where it is. */
-async function packAgent(session: Session): Promise<string> {
-  session.progress.show('packing the agent')
-  const { signal } = session.terminal
-  const { stdout } = await createLocalRunner().run({
-    file: fileURLToPath(PACK),
-    args: [],
-    timeoutMs: PACKING_TIMEOUT_MS,
-    signal,
-  })
-  return stdout.trim()
+export function findAgent(session: Session, given: string | undefined): Promise<PackedAgent> {
+  return findArtifact(session, given, { program: 'agent', script: PACK })
 }
 
 /**

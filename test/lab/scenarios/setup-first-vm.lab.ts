@@ -1,8 +1,7 @@
 /** From one fresh server in a container to a command in a guest, which has outside access. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { copyFile, mkdir, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { requireTool } from '@keelson/shared/exec'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { installTools } from '../../suites/packages.ts'
 import type { Containers } from '../containers.ts'
@@ -37,7 +36,6 @@ beforeAll(async () => {
   await mkdir(www)
   await symlink(build('test/lab/image/ssh-guest'), join(www, 'debian-13'))
   await writeFile(join(directory, 'passwd'), `root:x:0:0::${directory}:/bin/sh\n`)
-  await copyFile(await requireTool('ethtool'), join(site.server('a').root, 'usr/sbin/ethtool'))
   mirror = spawn('ip', ['netns', 'exec', namespace, 'busybox', 'httpd', '-f', '-h', www])
 })
 afterAll(async () => {

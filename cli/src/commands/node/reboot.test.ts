@@ -60,7 +60,7 @@ describe('the preflight of a reboot', () => {
   const mark = { bootId: 'old', beganAt: 0, duty: 'uncordon' } as const
   const fine: RebootPreflightFacts = {
     name: 'n1',
-    unreachable: '',
+    hostProblem: '',
     reasons: [],
     sight: { bootId: 'old', isOnline: true, mark: undefined, pending: '' },
   }
@@ -69,7 +69,7 @@ describe('the preflight of a reboot', () => {
   const cases: [what: string, found: Partial<RebootPreflightFacts>, checks: string[]][] = [
     ['a good host', {}, ['ok safe to reboot']],
     ['one that is offline', { sight: offline }, ['fails offline: bring it back first']],
-    ['one without ssh', { unreachable: 'no key' }, ['fails no key']],
+    ['one without ssh', { hostProblem: 'no key' }, ['fails no key']],
     ['one that others need', { reasons: harm }, harm.map((reason) => `fails ${reason}`)],
     [
       'one that an earlier command rebooted',

@@ -7,6 +7,7 @@ import { usageError } from '../../errors/index.ts'
 import { plainTable, renderTable } from '../../output/index.ts'
 import { listView } from '../../resource/index.ts'
 import {
+  checkNextKernel,
   connectHost,
   readBootId,
   restartHost,
@@ -42,6 +43,12 @@ import { addressOfNode, chosenNodes } from './targets.ts'
 /** Servers test their memory before they boot. */
 const PATIENCE_MS = 600_000
 
+interface RebootValues extends SshLoginValues {
+  readonly drain: boolean
+  readonly rolling: boolean
+  readonly skipKernelCheck: boolean
+}
+
 /** `node reboot`. */
 export const reboot = defineVerb({
   name: 'reboot',
@@ -61,6 +68,7 @@ export const reboot = defineVerb({
       [1, 100],
     ),
     drain: toggle('move the replicas away too before each reboot'),
+    skipKernelCheck: toggle('reboot even if the newest installed kernel lacks DRBD or ZFS'),
     ...sshLoginFlags,
     ...mutationFlags,
   },
@@ -89,7 +97,9 @@ export const reboot = defineVerb({
       moveVms,
       restart: (node, bootId, whyNot) =>
         onHost(session, node, flags, async (host) => {
-          const reasons = await whyNot()
+          // A kernel may have been installed while the node waited for its turn.
+          const problem = await kernelProblemOf(host, flags)
+          const reasons = problem ? [problem] : await whyNot()
           if (reasons.length === 0) await restartHost(host, bootId)
           return reasons
         }),
@@ -151,7 +161,7 @@ async function lookAtAll(
   session: Session,
   names: readonly string[],
   fleet: Fleet,
-  flags: SshLoginValues & { readonly drain: boolean; readonly rolling: boolean },
+  flags: RebootValues,
 ): Promise<readonly RebootPreflightFacts[]> {
   const client = await session.client()
   const found: RebootPreflightFacts[] = []
@@ -160,7 +170,7 @@ async function lookAtAll(
     const sight = await fleet.look(name)
     // The other nodes are already in progress, or unreachable.
     const isNext = sight.isOnline && currentRebootStage(sight, NO_ISSUED_ACTIONS) === 'waiting'
-    const unreachable = isNext ? await whyUnreachable(session, name, sight.bootId, flags) : ''
+    const hostProblem = isNext ? await checkHost(session, name, sight.bootId, flags) : ''
     let reasons: readonly string[] = []
     if (isNext && flags.drain) {
       const request = { name, concurrency: 0, dryRun: true }
@@ -170,21 +180,29 @@ async function lookAtAll(
       const moveVms = flags.rolling && (await findNode(client, name))?.spec?.schedulable
       reasons = (await client.call(NodeServiceService.checkReboot, { name, moveVms })).reasons
     }
-    found.push({ name, sight, unreachable, reasons })
+    found.push({ name, sight, hostProblem, reasons })
   }
   session.progress.clear()
   return found
 }
 
-async function whyUnreachable(
+async function kernelProblemOf(host: RemoteHost, flags: RebootValues): Promise<string> {
+  const problem = flags.skipKernelCheck ? '' : await checkNextKernel(host)
+  return problem && `${problem} (if it boots another kernel, pass --skip-kernel-check)`
+}
+
+async function checkHost(
   session: Session,
   node: string,
   bootId: string,
-  flags: SshLoginValues,
+  flags: RebootValues,
 ): Promise<string> {
   try {
-    const reached = await onHost(session, node, flags, readBootId)
-    return reached === bootId ? '' : 'its SSH address belongs to a different server'
+    return await onHost(session, node, flags, async (host) =>
+      (await readBootId(host)) === bootId
+        ? kernelProblemOf(host, flags)
+        : 'its SSH address belongs to a different server',
+    )
   } catch (error) {
     session.terminal.signal.throwIfAborted()
     return errorChain(error)

@@ -9,8 +9,8 @@ import { currentRebootStage, NO_ISSUED_ACTIONS, type NodeObservation } from './p
 export interface RebootPreflightFacts {
   readonly name: string
   readonly sight: NodeObservation
-  /** Why it cannot be logged in to; empty if it can. */
-  readonly unreachable: string
+  /** Why the SSH login or the check of its next kernel failed; empty if both passed. */
+  readonly hostProblem: string
   /** Why a reboot would do harm now, or what cannot leave if it is to be emptied. */
   readonly reasons: readonly string[]
 }
@@ -29,7 +29,7 @@ export function checkNodes(nodes: readonly RebootPreflightFacts[]): RebootCheck[
   const stages = nodes.map(({ sight }) => currentRebootStage(sight, NO_ISSUED_ACTIONS))
   // Moves and reboots that an earlier command began speak against others, until they are over.
   const isGoingOn = nodes.some(({ sight }, index) => sight.mark && stages[index] !== 'done')
-  return nodes.flatMap(({ name: node, reasons, sight, unreachable }, index): RebootCheck[] => {
+  return nodes.flatMap(({ name: node, reasons, sight, hostProblem }, index): RebootCheck[] => {
     const check = (result: RebootCheck['result'], text: string, isHarm = false) => ({
       node,
       result,
@@ -40,7 +40,7 @@ export function checkNodes(nodes: readonly RebootPreflightFacts[]): RebootCheck[
     if (stages[index] !== 'waiting')
       return [check('waits', 'already rebooted by the previous run, but not yet recovered')]
     if (!sight.isOnline) return [check('fails', 'offline: bring it back first')]
-    if (unreachable !== '') return [check('fails', unreachable)]
+    if (hostProblem !== '') return [check('fails', hostProblem)]
     if (reasons.length === 0) return [check('ok', 'safe to reboot')]
     return reasons.map((reason) => check(isGoingOn ? 'waits' : 'fails', reason, !isGoingOn))
   })
