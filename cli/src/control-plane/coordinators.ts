@@ -18,7 +18,7 @@ import {
   runOn,
   waitFor,
 } from './server.ts'
-import { installCoordinatorUnit, requireNoCrashLoop } from './services.ts'
+import { installCoordinatorUnit, requireNoCrashLoop, restartService } from './services.ts'
 
 /** The cluster CA and an admin token. */
 export interface AdminCredentials {
@@ -62,7 +62,7 @@ export async function syncCoordinators(
     if (state.runningOptions !== options) {
       report(name, `${state.isCoordinatorRunning ? 'restarting' : 'starting'} the coordinator`)
       await installCoordinatorUnit(server)
-      await restartCoordinator(server)
+      await restartService(server, 'keelson-coordinator')
     }
     await untilListening(session, server)
   }
@@ -78,15 +78,6 @@ export async function syncCoordinators(
     sync,
   )
   for (const server of coordinators) if (server.state.isCoordinatorRunning) await sync(server)
-}
-
-/** Also resets systemd's count of its restarts. */
-export async function restartCoordinator(server: ControlPlaneServer): Promise<void> {
-  await runOn(
-    server,
-    `systemctl reset-failed keelson-coordinator 2>/dev/null || true
-    systemctl restart keelson-coordinator`,
-  )
 }
 
 /** A coordinator opens its port once it has loaded the cluster state. */

@@ -1,13 +1,12 @@
 /** Moves a single coordinator from its embedded store to a new etcd on the same server. */
 import type { Session } from '../verb/index.ts'
 import { runOffline, syncCoordinators } from './coordinators.ts'
-import { createEtcdAuthority } from './etcd-config.ts'
-import { bootstrapEtcd, untilEtcdServes } from './etcd-members.ts'
+import { untilEtcdServes } from './etcd-members.ts'
 import { type InspectedServer, inspectServers } from './inspect.ts'
 import { COORDINATOR_DATA } from './layout.ts'
 import { runOn } from './server.ts'
-import { disableCoordinator, discardEtcdData } from './services.ts'
-import { prepareServer, type SetUpOptions } from './set-up.ts'
+import { disableCoordinator } from './services.ts'
+import { type SetUpOptions, startEmptyEtcd } from './set-up.ts'
 
 /**
  * The copy ends by moving the embedded store aside. Until then that store holds the cluster, and a
@@ -20,10 +19,7 @@ export async function migrateToEtcd(
 ): Promise<void> {
   const { report } = options
   if (server.state.hasEmbeddedStore) {
-    await discardEtcdData(server)
-    await prepareServer(session, server, await createEtcdAuthority(session.terminal.clock), options)
-    report(server.name, 'creating the etcd cluster')
-    await bootstrapEtcd(session, server)
+    await startEmptyEtcd(session, server, options)
     report(server.name, 'copying the cluster state to etcd')
     await disableCoordinator(server)
     await runOffline(server, 'migrate').catch(async (error) => {

@@ -7,8 +7,7 @@ import {
   runOffline,
   syncCoordinators,
 } from './coordinators.ts'
-import { createEtcdAuthority } from './etcd-config.ts'
-import { bootstrapEtcd, readEtcd, startEtcd, untilEtcdServes } from './etcd-members.ts'
+import { readEtcd, startEtcd, untilEtcdServes } from './etcd-members.ts'
 import { type InspectedServer, inspectServers } from './inspect.ts'
 import {
   COORDINATOR_DATA,
@@ -29,8 +28,8 @@ import {
   runOn,
   waitFor,
 } from './server.ts'
-import { disableCoordinator, discardEtcdData } from './services.ts'
-import { prepareServer, type SetUpOptions } from './set-up.ts'
+import { disableCoordinator } from './services.ts'
+import { type SetUpOptions, startEmptyEtcd } from './set-up.ts'
 
 /** Why a recovery on this server would be needless or unsafe; undefined if it can begin. */
 export async function whyNotRecover(
@@ -100,10 +99,7 @@ export async function recoverFromBackup(
     ${RELEASES}/${releaseId(release)}/keelson-coordinator restore --data trial backup`
   await naming(server.name, server.host.run(trial, { input: createReadStream(file) }))
   await begin(server, report)
-  await discardEtcdData(server)
-  await prepareServer(session, server, await createEtcdAuthority(session.terminal.clock), options)
-  report(server.name, 'creating the etcd cluster')
-  await bootstrapEtcd(session, server)
+  await startEmptyEtcd(session, server, options)
   report(server.name, 'restoring the backup')
   await runOn(server, `chown -R keelson ${staging}`)
   await runOffline(server, `restore ${staging}/backup`)

@@ -17,6 +17,9 @@ export interface ControlPlaneServer {
   readonly role: 'coordinator' | 'witness'
 }
 
+/** Any server on which a step can run. */
+export type NamedHost = Pick<ControlPlaneServer, 'host' | 'name'>
+
 /** Announces a step on the named server. */
 export type Report = (server: string, text: string) => void
 
@@ -62,11 +65,7 @@ export function lockServer(host: RemoteHost, name: string): Promise<void> {
 }
 
 /** Runs a script that stops at its first failure. Errors name the server. */
-export function runOn(
-  { host, name }: Pick<ControlPlaneServer, 'host' | 'name'>,
-  script: string,
-  input = '',
-): Promise<string> {
+export function runOn({ host, name }: NamedHost, script: string, input = ''): Promise<string> {
   return naming(name, host.run(`${PREAMBLE}\n${script}`, { input }))
 }
 
@@ -89,10 +88,7 @@ export async function canConnect(
 }
 
 /** Replaces the files that differ, in order, each atomically and durably. */
-export async function installFiles(
-  server: ControlPlaneServer,
-  files: readonly RemoteFile[],
-): Promise<void> {
+export async function installFiles(server: NamedHost, files: readonly RemoteFile[]): Promise<void> {
   const lines = files.map(
     ({ content, group = 'root', mode, path }) =>
       `${path} ${mode} ${group} ${Buffer.from(content).toString('base64')}\n`,

@@ -2,6 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { logText } from '../ssh/index.ts'
+import type { Session } from '../verb/index.ts'
 import {
   COORDINATOR_DATA,
   COORDINATOR_DROP_INS,
@@ -11,15 +12,18 @@ import {
   RELEASE_DIRECTORY,
   RELEASES,
 } from './layout.ts'
-import { type ControlPlaneServer, runOn } from './server.ts'
+import { type ControlPlaneServer, type NamedHost, runOn, waitFor } from './server.ts'
 
-type Service = 'keelson-etcd' | 'keelson-coordinator'
+type Service = 'keelson-etcd' | 'keelson-coordinator' | 'keelson-fencer'
 
 const UNITS = '/etc/systemd/system'
 const TIMER = 'keelson-etcd-certificate.timer'
 const ETCD_UNITS = ['keelson-etcd.service', 'keelson-etcd-certificate.service', TIMER]
 /** A service that has exited this often since the CLI started it has failed. */
 const CRASH_LIMIT = 3
+/** A service's previous process stays in the cluster status for up to 10 s. */
+const STABLE_MS = 12_000
+const MAX_PROCESSES = 4
 
 const FUNCTIONS = `
   put() {
@@ -59,11 +63,37 @@ export async function installCoordinatorUnit(server: ControlPlaneServer): Promis
   )
 }
 
-/** Raises ABORTED, with the end of its log, if a service is down and keeps exiting. */
-export async function requireNoCrashLoop(
-  server: ControlPlaneServer,
+/** Also resets systemd's count of its restarts. */
+export async function restartService(server: NamedHost, service: Service): Promise<void> {
+  await runOn(
+    server,
+    `systemctl reset-failed ${service} 2>/dev/null || true
+    systemctl restart ${service}`,
+  )
+}
+
+/** Waits until one process has stayed up and `isServing`. Raises ABORTED if it keeps exiting. */
+export async function untilStable(
+  session: Session,
+  server: NamedHost,
   service: Service,
+  isServing: () => Promise<boolean>,
 ): Promise<void> {
+  const { clock } = session.terminal
+  const pids = new Set<string>()
+  let seen = { pid: '', since: 0 }
+  await waitFor(session, `${service} on ${server.name}`, async () => {
+    await requireNoCrashLoop(server, service)
+    const pid = (await runOn(server, `systemctl show -P MainPID ${service}`)).trim()
+    // A slow crash loop is rarely seen between two of its starts.
+    if (pids.add(pid).size > MAX_PROCESSES) throw await serviceFailure(server, service)
+    if (pid !== seen.pid || pid === '0') seen = { pid, since: clock.now() }
+    return clock.now() - seen.since >= STABLE_MS && isServing()
+  })
+}
+
+/** Raises ABORTED, with the end of its log, if a service is down and keeps exiting. */
+export async function requireNoCrashLoop(server: NamedHost, service: Service): Promise<void> {
   const shown = await runOn(server, `systemctl show -p NRestarts -p SubState ${service}`)
   const restarts = Number(/NRestarts=(\d+)/.exec(shown)?.[1])
   if (shown.includes('=failed') || (shown.includes('=auto-restart') && restarts >= CRASH_LIMIT))
@@ -71,10 +101,7 @@ export async function requireNoCrashLoop(
 }
 
 /** The error for a service that does not stay up. */
-export async function serviceFailure(
-  server: ControlPlaneServer,
-  service: Service,
-): Promise<KeelsonError> {
+export async function serviceFailure(server: NamedHost, service: Service): Promise<KeelsonError> {
   const log = await runOn(server, `journalctl -q -u ${service} -o cat -n 8 || true`)
   return new KeelsonError('ABORTED', `${service} keeps exiting on ${server.name}`, {
     details: [...log.trim().split('\n').map(logText), `see there: journalctl -u ${service}`],

@@ -17,7 +17,7 @@ import { type InspectedServer, inspectServers } from './inspect.ts'
 import { API_PORT, endpointOf } from './layout.ts'
 import { deliverRelease, type Release, selectRelease } from './release.ts'
 import { type ControlPlaneServer, inParallel, naming, type Report, waitFor } from './server.ts'
-import { installEtcdUnits } from './services.ts'
+import { discardEtcdData, installEtcdUnits } from './services.ts'
 
 /** What to install, and where to announce the steps. */
 export interface SetUpOptions {
@@ -56,7 +56,7 @@ export async function setUpControlPlane(
     : createEtcdAuthority(session.terminal.clock))
   await inParallel(
     servers.filter(({ state }) => !state.hasEtcdData),
-    (server) => prepareServer(session, server, authorityPem, { ...options, report }),
+    (server) => prepareEtcdMember(session, server, authorityPem, { ...options, report }),
   )
   const coordinators = servers.filter(({ role }) => role === 'coordinator')
   if (!founder) {
@@ -75,7 +75,7 @@ export async function setUpControlPlane(
 }
 
 /** Installs the release, certificates and units that a new etcd member needs. */
-export async function prepareServer(
+export async function prepareEtcdMember(
   session: Session,
   server: ControlPlaneServer,
   authorityPem: string,
@@ -86,6 +86,19 @@ export async function prepareServer(
   await selectRelease(server, release)
   await configureEtcd(server, authorityPem, session.terminal.clock)
   await installEtcdUnits(server)
+}
+
+/** Moves a server's etcd data aside, and creates a cluster of one with a new CA. */
+export async function startEmptyEtcd(
+  session: Session,
+  server: ControlPlaneServer,
+  options: SetUpOptions,
+): Promise<void> {
+  await discardEtcdData(server)
+  const authorityPem = await createEtcdAuthority(session.terminal.clock)
+  await prepareEtcdMember(session, server, authorityPem, options)
+  options.report(server.name, 'creating the etcd cluster')
+  await bootstrapEtcd(session, server)
 }
 
 /** Makes every server a voter, and returns the addresses of all voters. */

@@ -1,7 +1,7 @@
 /** Switches one server to a new release, and back if its coordinator does not work. */
+import { basename } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Session } from '../verb/index.ts'
-import { restartCoordinator } from './coordinators.ts'
 import { type InspectedServer, inspectServer } from './inspect.ts'
 import { COORDINATOR_DROP_INS, RELEASE_DIRECTORY, UPGRADE_MARK } from './layout.ts'
 import {
@@ -11,12 +11,12 @@ import {
   selectPreviousRelease,
   selectRelease,
 } from './release.ts'
-import { installFiles, type Report, runOn, waitFor } from './server.ts'
+import { installFiles, type Report, runOn } from './server.ts'
 import {
   installCoordinatorUnit,
   installEtcdUnits,
-  requireNoCrashLoop,
-  serviceFailure,
+  restartService,
+  untilStable,
 } from './services.ts'
 import { orRetry, readStatus } from './status.ts'
 
@@ -26,9 +26,6 @@ export interface UpgradeTarget extends InspectedServer {
 }
 
 const DROP_IN = `${COORDINATOR_DROP_INS}/release.conf`
-/** The previous process stays in the cluster status for up to 10 s. */
-const STABLE_MS = 12_000
-const MAX_PROCESSES = 4
 
 /** Whether the server runs this release. */
 export function runsRelease({ role, state }: InspectedServer, release: Release): boolean {
@@ -41,21 +38,24 @@ export function runsRelease({ role, state }: InspectedServer, release: Release):
 }
 
 /**
- * For a coordinator that was set up by hand: a drop-in with its own command line and the program of
- * the current release. `unit` is the output of `systemctl cat`. Undefined for an unknown command.
+ * For a service that was set up by hand: a drop-in with its own command line and the program of a
+ * release. `unit` is the output of `systemctl cat`. Undefined for an unknown command.
  */
-export function releaseDropIn(unit: string): string | undefined {
+export function releaseDropIn(
+  unit: string,
+  program = `${RELEASE_DIRECTORY}/keelson-coordinator`,
+): string | undefined {
   const lines = unit
     .replace(/^\s*[#;].*$\n?/gm, '')
     .replace(/\s*\\\r?\n\s*/g, ' ')
     .split('\n')
   const command = lines.findLast((line) => /^\s*ExecStart\s*=/.test(line))?.trim()
-  const flags = /^ExecStart\s*=\s*\S*keelson-coordinator( .*)$/.exec(command ?? '')?.[1]
-  if (flags === undefined) return undefined
+  const [, own = '', flags] = /^ExecStart\s*=\s*(\S+)( .*)$/.exec(command ?? '') ?? []
+  if (!own.endsWith(basename(program))) return undefined
   return `# Written by "keelson cluster upgrade".
 [Service]
 ExecStart=
-ExecStart=${RELEASE_DIRECTORY}/keelson-coordinator${flags}
+ExecStart=${program}${flags}
 `
 }
 
@@ -139,7 +139,7 @@ async function keepIfSchemaIsNewer(
   report(server.name, 'the store already has the new schema, so the new release stays')
   await selectRelease(server, release)
   await installUnits(server)
-  await restartCoordinator(server)
+  await restartService(server, 'keelson-coordinator')
 }
 
 async function restartAndVerify(
@@ -148,24 +148,9 @@ async function restartAndVerify(
   report: Report,
 ): Promise<void> {
   if (server.role === 'witness') return
-  await restartCoordinator(server)
+  await restartService(server, 'keelson-coordinator')
   report(server.name, 'checking the coordinator')
-  await untilStable(session, server)
-}
-
-/** Waits until one process has stayed up, has loaded the state, and the cluster has a leader. */
-async function untilStable(session: Session, server: UpgradeTarget): Promise<void> {
-  const { clock } = session.terminal
-  const pids = new Set<string>()
-  let seen = { pid: '', since: 0 }
-  await waitFor(session, `the coordinator on ${server.name}`, async () => {
-    await requireNoCrashLoop(server, 'keelson-coordinator')
-    const pid = (await runOn(server, 'systemctl show -P MainPID keelson-coordinator')).trim()
-    // A slow crash loop is rarely seen between two of its starts.
-    if (pids.add(pid).size > MAX_PROCESSES)
-      throw await serviceFailure(server, 'keelson-coordinator')
-    if (pid !== seen.pid || pid === '0') seen = { pid, since: clock.now() }
-    if (clock.now() - seen.since < STABLE_MS) return false
+  await untilStable(session, server, 'keelson-coordinator', async () => {
     const { coordinators, leader } = await orRetry(readStatus(session))
     const own = coordinators.find(({ address }) => address === server.apiAddress)
     return leader === server.apiAddress || (own?.revision ?? 0n) > 0n

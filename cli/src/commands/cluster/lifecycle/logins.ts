@@ -1,4 +1,6 @@
 /** The SSH connections of one command: their addresses, their locks, and closing them. */
+import type { Node } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost, SshAddress } from '@keelson/shared/exec'
 import { lockServer } from '../../../control-plane/index.ts'
 import { usageError } from '../../../errors/index.ts'
@@ -38,9 +40,13 @@ export interface LoginValues {
 /** Connections that stay open until the command ends. */
 export interface Logins extends Disposable {
   readonly values: SshLoginValues
+  /** From --ssh only. */
+  givenAddressOf(server: string): SshAddress | undefined
   /** From --ssh, or as saved for this server, or else root at its own address. */
   addressOf(name: string, address: string): Promise<SshAddress>
   connect(address: SshAddress): Promise<RemoteHost>
+  /** Raises FAILED_PRECONDITION unless the server has the boot ID that the node last reported. */
+  connectNode(node: Node): Promise<RemoteHost>
   /** Locks a server once, by whichever address it is reached. A dry run locks nothing. */
   lock(host: RemoteHost, name: string): Promise<void>
 }
@@ -61,11 +67,12 @@ export function createLogins(session: Session, flags: LoginValues): Logins {
   const hosts = new Map<string, RemoteHost>()
   const failures = new Map<string, unknown>()
   const lockedBootIds = new Set<string>()
-  return {
+  const logins: Logins = {
     values,
+    givenAddressOf: (server) => flags.ssh.find(([named]) => named === server)?.[1],
     async addressOf(name, address) {
-      const given = flags.ssh.find(([server]) => server === name || server === address)
-      if (given) return given[1]
+      const given = logins.givenAddressOf(name) ?? logins.givenAddressOf(address)
+      if (given) return given
       const known = await readKnownHosts(session.terminal)
       const saved =
         known.find(({ node }) => node === name) ??
@@ -84,6 +91,19 @@ export function createLogins(session: Session, flags: LoginValues): Logins {
       }
       return hosts.get(url)!
     },
+    async connectNode({ meta, status }) {
+      const name = meta?.name ?? ''
+      const address = await logins.addressOf(name, status?.address ?? '')
+      if (address.host === '')
+        throw new KeelsonError('NOT_FOUND', `no SSH address is known for ${name}`)
+      const host = await logins.connect(address)
+      if ((await readBootId(host)) === status?.bootId) return host
+      throw new KeelsonError(
+        'FAILED_PRECONDITION',
+        `another server answers at the SSH address of ${name}`,
+        { details: [`pass --ssh ${name}=URL`] },
+      )
+    },
     async lock(host, name) {
       if (flags.dryRun) return
       const bootId = await readBootId(host)
@@ -94,4 +114,5 @@ export function createLogins(session: Session, flags: LoginValues): Logins {
       for (const host of hosts.values()) host.close()
     },
   }
+  return logins
 }

@@ -5,7 +5,7 @@ import {
   type EtcdView,
   inspectServers,
   memberAt,
-  prepareServer,
+  prepareEtcdMember,
   readEtcdAuthority,
   refuseProblems,
   resetMember,
@@ -162,7 +162,7 @@ export const replace: Verb = defineVerb({
       refuseProblems(serverProblems(await inspectServers([...members, server])))
       // This records the role on the new server, for a repeat that no longer finds the old one.
       if (!server.state.hasEtcdData)
-        await prepareServer(session, server, await readEtcdAuthority(members[0]!), {
+        await prepareEtcdMember(session, server, await readEtcdAuthority(members[0]!), {
           release,
           report: reporter(session),
         })

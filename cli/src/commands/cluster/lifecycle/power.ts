@@ -17,7 +17,7 @@ import {
   untilStatus,
   waitFor,
 } from '../../../control-plane/index.ts'
-import { readBootId, restartHost } from '../../../ssh/index.ts'
+import { checkNextKernel, readBootId, restartHost } from '../../../ssh/index.ts'
 import {
   defineVerb,
   mutationFlags,
@@ -68,6 +68,11 @@ export const shutdown: Verb = defineVerb({
       dryRun: true,
     })
     const servers = flags.powerOff ? await logInToAll(session, logins) : []
+    // Only a warning, because a shutdown may be urgent.
+    await inParallel(servers, async ({ host, name }) => {
+      const problem = await naming(name, checkNextKernel(host))
+      if (problem) session.progress.warn(`${name}: ${problem}`)
+    })
     const names = servers.map(({ name }) => name)
     const plan = [
       `Shut down ${plural(vmCount, 'VM')}.`,
@@ -111,21 +116,13 @@ async function logInToAll(session: Session, logins: Logins): Promise<RunningServ
   }
   for (const node of nodes) {
     const name = nameOf(node)
-    const { address = '', bootId = '' } = node.status ?? {}
+    const { bootId = '' } = node.status ?? {}
     if (servers.some((one) => one.bootId === bootId)) continue
     if (!isOnline(node)) {
       skip(name, 'it is offline')
       continue
     }
-    const host = await logins.connect(await logins.addressOf(name, address))
-    if ((await readBootId(host)) !== bootId)
-      throw new KeelsonError(
-        'FAILED_PRECONDITION',
-        `another server answers at the SSH address of ${name}`,
-        {
-          details: [`pass --ssh ${name}=URL`],
-        },
-      )
+    const host = await logins.connectNode(node)
     servers.push({ name, host, bootId, isControlPlane: false })
   }
   return servers

@@ -1,4 +1,4 @@
-/** `keelson cluster upgrade`: a rolling upgrade of the coordinators, then of the agents. */
+/** `keelson cluster upgrade`: a rolling upgrade of the coordinators, fencers and agents. */
 import { NodePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -20,6 +20,7 @@ import { defineVerb, negatable, type Session, type Verb } from '../../../verb/in
 import { untilHealthy } from '../../node/agent-health.ts'
 import { upgradeAgent } from '../../node/upgrade.ts'
 import { type ControlPlane, discover, requireHealthyEtcd, requireLogin } from './discovery.ts'
+import { findOutdatedFencers, upgradeFencers } from './fencers.ts'
 import { createLogins, type Logins, loginFlags } from './logins.ts'
 import { approve, printOutcome, reporter } from './prompts.ts'
 import { backUpBefore } from './safety-backup.ts'
@@ -29,13 +30,13 @@ const RECONNECT_MS = 300_000
 /** The verb. */
 export const upgrade: Verb = defineVerb({
   name: 'upgrade',
-  summary: "upgrade coordinators and agents to this CLI's release",
+  summary: "upgrade coordinators, fencers and agents to this CLI's release",
   description:
-    'Backs up the cluster state, then upgrades the standbys, the leader and the agents, one at a ' +
-    'time. VMs keep running. A server that fails is rolled back, and the upgrade stops. Repeat ' +
-    'the command to resume it.',
+    'Backs up the cluster state, then upgrades the standbys, the leader, the fencers and the ' +
+    'agents, one at a time. VMs keep running. A server that fails is rolled back, and the ' +
+    'upgrade stops. Repeat the command to resume it.',
   flags: {
-    agents: negatable('upgrade only the control plane'),
+    agents: negatable('upgrade only the control plane and the fencers'),
     release: releaseFlag,
     agent: agentFlag,
     ...loginFlags,
@@ -57,10 +58,12 @@ export const upgrade: Verb = defineVerb({
     for (const server of pending) if (!server.state.isManaged) await readReleaseDropIn(server)
     const members = plane.etcd?.healthy ?? []
     const outdated = members.filter(({ state }) => state.isEtcdOutdated)
+    const fencers = await findOutdatedFencers(session, logins, plane, release)
     const hasAgents = flags.agents && plane.nodes.length > 0
     const plan = [
       ...pending.map(({ name, role }) => `Upgrade the ${role} on ${name}.`),
       ...outdated.map(({ name }) => `Restart etcd on ${name}, whose Debian package has changed.`),
+      ...fencers.map(({ name }) => `Upgrade the fencer on ${name}.`),
       ...(hasAgents ? ['Upgrade each agent that differs from this release.'] : []),
     ]
     if (!(await approve(session, plan, flags))) return
@@ -75,8 +78,15 @@ export const upgrade: Verb = defineVerb({
       await restartEtcd(session, server, members)
     }
     const { clusterId, version } = await untilStatus(session, 'a leader')
+    await upgradeFencers(session, plane, fencers, release)
     const nodes = agent ? await upgradeAgents(session, logins, plane, agent) : []
-    const fields = { version, backup, servers: pending.map(({ name }) => name), nodes }
+    const fields = {
+      version,
+      backup,
+      servers: pending.map(({ name }) => name),
+      fencers: fencers.map(({ name }) => name),
+      nodes,
+    }
     await printOutcome(session, `cluster/${clusterId}`, `runs ${version}`, fields)
   },
 })

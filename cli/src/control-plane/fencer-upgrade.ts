@@ -1,0 +1,85 @@
+/** Switches a fencer to a new release, and back if it does not work. */
+import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import type { Session } from '../verb/index.ts'
+import { deliverRelease, type Release, releaseId } from './release.ts'
+import { installFiles, type NamedHost, naming, runOn } from './server.ts'
+import { restartService, untilStable } from './services.ts'
+import { releaseDropIn } from './upgrade.ts'
+
+const SERVICE = 'keelson-fencer'
+/** Apart from the coordinator's releases, which are deleted with the coordinator. */
+const FENCER_RELEASES = '/opt/keelson-fencer'
+const DROP_IN = `/etc/systemd/system/${SERVICE}.service.d/release.conf`
+/** A copy of the last drop-in that worked. Without it, a rollback returns to the package. */
+const VERIFIED = `${DROP_IN}.verified`
+
+/** A fencer that lacks the release. */
+export interface FencerUpgrade extends NamedHost {
+  readonly dropIn: string
+}
+
+/** Undefined if it has the release. Raises FAILED_PRECONDITION unless systemd runs the fencer. */
+export async function planFencerUpgrade(
+  server: NamedHost,
+  release: Release,
+): Promise<FencerUpgrade | undefined> {
+  const program = `${FENCER_RELEASES}/${releaseId(release)}/deploy/bin/${SERVICE}`
+  // A stopped fencer stays stopped, unless an interrupted upgrade has left it so.
+  const unit = await runOn(
+    server,
+    `if systemctl -q is-active ${SERVICE} ||
+      { [ -e ${DROP_IN} ] && ! cmp -s ${DROP_IN} ${VERIFIED}; }
+    then systemctl cat ${SERVICE}; fi`,
+  )
+  const dropIn = releaseDropIn(unit, program)
+  if (dropIn === undefined)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `${SERVICE}.service is stopped, or does not start the fencer directly`,
+    )
+  const verified = await runOn(server, `! cmp -s ${DROP_IN} ${VERIFIED} || cat ${DROP_IN}`)
+  return verified === dropIn ? undefined : { ...server, dropIn }
+}
+
+/** Raises ABORTED after a rollback. `isServing` asks the leader whether the fencer works. */
+export async function upgradeFencer(
+  session: Session,
+  server: FencerUpgrade,
+  release: Release,
+  isServing: () => Promise<boolean>,
+): Promise<void> {
+  async function restart(): Promise<void> {
+    await runOn(server, 'systemctl daemon-reload')
+    await restartService(server, SERVICE)
+    await untilStable(session, server, SERVICE, isServing)
+  }
+  const id = releaseId(release)
+  await naming(server.name, deliverRelease(server.host, release, FENCER_RELEASES))
+  await installFiles(server, [{ path: DROP_IN, content: server.dropIn, mode: '644' }])
+  try {
+    await restart()
+    if (!(await runOn(server, `systemctl show -P ExecStart ${SERVICE}`)).includes(id))
+      throw new KeelsonError('ABORTED', `another systemd drop-in overrides ${DROP_IN}`)
+  } catch (error) {
+    if (session.terminal.signal.aborted) throw error
+    const outcome = await runOn(
+      server,
+      `if [ -e ${VERIFIED} ]; then cp ${VERIFIED} ${DROP_IN}; else rm ${DROP_IN}; fi`,
+    )
+      .then(restart)
+      .then(
+        () => 'and was rolled back',
+        (failure) => `and so did the rollback (${errorChain(failure)})`,
+      )
+    throw new KeelsonError('ABORTED', `the upgrade of fencer ${server.name} failed, ${outcome}`, {
+      details: [errorChain(error), ...KeelsonError.from(error).details],
+    })
+  }
+  await installFiles(server, [{ path: VERIFIED, content: server.dropIn, mode: '644' }])
+  await runOn(
+    server,
+    `cd ${FENCER_RELEASES}
+    rm -rf unused
+    for one in ????????????????; do [ "$one" = ${id} ] || { mv "$one" unused; rm -rf unused; }; done`,
+  )
+}
