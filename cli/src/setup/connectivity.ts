@@ -58,10 +58,17 @@ function endpointsOf({ facts, plan }: Planned): string[] {
   ]
 }
 
-/** Tests the ports between all pairs of servers, and the API port from this workstation. */
+/** A server from which ports are tested. */
+type Source = Pick<Server, 'host' | 'name'>
+
+/**
+ * Tests the ports between all pairs of servers and from the cluster's existing `nodes`, and the API
+ * port from this workstation.
+ */
 export async function checkConnectivity(
   planned: readonly Planned<Server>[],
   report: Report,
+  nodes: readonly Source[] = [],
 ): Promise<void> {
   const servers = planned.filter(({ plan }) => plan.address && plan.replicationAddress)
   const targets = servers.filter((server) => endpointsOf(server).length > 0)
@@ -72,9 +79,11 @@ export async function checkConnectivity(
       probe(
         source,
         targets.filter((one) => one !== source),
+        mtuOf(source),
         report,
       ),
     ),
+    ...nodes.map((node) => probe(node, targets, Math.max(...targets.map(mtuOf)), report)),
     ...targets.map((target) => probeApi(target, report)),
   ])
 }
@@ -91,20 +100,23 @@ async function listen(server: Planned<Server>, listeners: AsyncDisposableStack):
   await ready.promise
 }
 
+function mtuOf(server: Planned): number {
+  return Math.min(linkWith(server, server.plan.replicationAddress)?.mtuBytes ?? 1500, 9216)
+}
+
 async function probe(
-  source: Planned<Server>,
+  source: Source,
   targets: readonly Planned[],
+  mtuBytes: number,
   report: Report,
 ): Promise<void> {
   if (targets.length === 0) return
-  const mtuBytes = Math.min(
-    linkWith(source, source.plan.replicationAddress)?.mtuBytes ?? 1500,
-    9216,
-  )
   const fullSize = (endpoint: string): string => `${endpoint}/${mtuBytes - UDP_HEADER_BYTES}`
   const endpoints = targets.flatMap(endpointsOf)
   const probes = [...endpoints, ...endpoints.filter((one) => one.includes('/udp/')).map(fullSize)]
-  const failed = (await source.host.run(`perl -e '${PROBE}' ${probes.join(' ')}`)).split('\n')
+  // With encryption in transit, a node blocks these ports outside its tunnel.
+  const script = `[ -e /sys/class/net/keelson-wg ] || perl -e '${PROBE}' ${probes.join(' ')}`
+  const failed = (await source.host.run(script)).split('\n')
   for (const target of targets) {
     const own = endpointsOf(target)
     const closed = own.filter((one) => failed.includes(one)).map((one) => one.replace(/^.*?\//, ''))

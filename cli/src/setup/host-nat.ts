@@ -3,6 +3,7 @@
  * private link, which acts as the upstream router of the external network `nat`. No physical
  * interface changes, so this cannot cut off SSH.
  */
+import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { readSystemdFile, writeRemoteFile } from '../ssh/index.ts'
 
@@ -15,6 +16,8 @@ export const NAT_GATEWAY = '198.19.255.1/24'
 
 const UNIT_FILE = '/etc/systemd/system/keelson-nat.service'
 const RULES_FILE = '/etc/keelson/nat.nft'
+/** The list of the nodes' subnets in the rules. */
+const NODE_SUBNETS = /(?<=^\s*ip daddr \{)[^}]*(?=\} tcp dport \{ 2379)/m
 
 function renderRules(nodeSubnets: readonly string[], isRouter: boolean): string {
   return `# Loaded by keelson-nat.service. After a change, run: systemctl reload keelson-nat
@@ -63,6 +66,25 @@ export async function installHostNat(
   await writeRemoteFile(host, UNIT_FILE, await readSystemdFile('keelson-nat.service'))
   await host.run(`chmod 644 ${UNIT_FILE}
     systemctl enable -q --now keelson-nat || { journalctl -q -o cat -n 12 -u keelson-nat >&2; exit 1; }`)
+}
+
+/** Keeps VMs from the cluster's ports in further subnets. Does nothing on a node without NAT. */
+export async function protectSubnets(host: RemoteHost, subnets: readonly string[]): Promise<void> {
+  const rules = await host.run(`[ ! -e ${RULES_FILE} ] || cat ${RULES_FILE}`)
+  if (rules === '') return
+  const listed = NODE_SUBNETS.exec(rules)?.[0]
+    .trim()
+    .split(/\s*,\s*/)
+  if (!listed)
+    throw new KeelsonError('FAILED_PRECONDITION', `${RULES_FILE} has no list of the nodes' subnets`)
+  if (subnets.every((subnet) => listed.includes(subnet))) return
+  const extended = rules.replace(
+    NODE_SUBNETS,
+    ` ${[...new Set([...listed, ...subnets])].join(', ')} `,
+  )
+  // The kernel comes first, so that the file always loads and an interrupted change is repeated.
+  await host.run('PATH=$PATH:/usr/sbin nft -f -', { input: extended })
+  await writeRemoteFile(host, RULES_FILE, extended)
 }
 
 /** Removes the link and its rules, and turns forwarding off if only they needed it. */

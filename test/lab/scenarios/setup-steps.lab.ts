@@ -1,10 +1,18 @@
-/** `cluster init` killed at each step, `cluster reset`, `node add`, and growth with a witness. */
+/**
+ * `cluster init` killed at each step, `cluster reset`, `node add`, the upgrade of a fencer, and
+ * growth with a witness.
+ */
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { RemoteHost } from '@keelson/shared/exec'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { installHostNat } from '../../../cli/src/setup/index.ts'
 import type { Containers } from '../containers.ts'
 import { build, startFreshContainers } from '../fresh-containers.ts'
 
 let site: Containers
 let nodeFlags: string[]
+let release: string
 let initFlags: string[]
 
 const url = (name: string): string => site.server(name).url
@@ -23,12 +31,24 @@ async function initUntil(step: string, ...args: string[]): Promise<void> {
   expect(code, `${step}: ${stderr}`).toBeNull()
 }
 
+function hostOf(name: string): RemoteHost {
+  const server = site.server(name)
+  return {
+    async run(script, { input = '' } = {}) {
+      await writeFile(join(server.root, 'root/input'), input)
+      return server.ok(`exec </root/input\n${script}`)
+    },
+    close: () => undefined,
+  }
+}
+
 beforeAll(async () => {
   nodeFlags =
     `--pool-directory /mnt/pool --emulation --yes --timeout 4m --agent ${build('deploy/pack-agent')}`.split(
       ' ',
     )
-  initFlags = [...nodeFlags, '--uplink', 'none', '--release', build('deploy/pack-coordinator')]
+  release = build('deploy/pack-coordinator')
+  initFlags = [...nodeFlags, '--uplink', 'none', '--release', release]
   site = await startFreshContainers(['a', 'b', 'c'])
 })
 afterAll(() => site?.stop())
@@ -66,10 +86,52 @@ it('resets an unfinished cluster, unless it has a volume', async () => {
   expect(await site.server('b').ok('ls -d /opt/keelson* /etc/keelson/setup.json || true')).toBe('')
 })
 
-it('adds that server to the first cluster', async () => {
+it('adds that server once the first cluster reaches it, and shields its subnet from VMs', async () => {
   const add = ['--context', 'default', 'node', 'add', url('b'), ...nodeFlags]
+  const [a, b] = [site.server('a'), site.server('b')]
+  await installHostNat(hostOf('a'), [b.address])
+  await b.ok(`ip address add 198.51.100.2/24 dev eth0
+    nft 'table inet lab { chain input { type filter hook input priority 0; tcp dport 7000 drop; }; }'`)
+  expect((await site.run(add)).stderr).toContain('a: cannot reach b on tcp/7000')
+  await b.ok('nft delete table inet lab')
   expect(await keelson(...add)).toBe('node/b is ready\n')
+  for (const before of ['true', 'systemctl restart keelson-nat'])
+    expect(await a.ok(`${before}; nft list ruleset`)).toContain('{ 192.0.2.0/24, 198.51.100.0/24 }')
   expect(await keelson(...add)).toBe('node/b is already set up\n')
+})
+
+it('upgrades a fencer, after a rollback', async () => {
+  const a = site.server('a')
+  const words = (line: string): string[] => `--context default ${line}`.split(' ')
+  const { token } = JSON.parse(
+    await keelson(...words('cluster token create --user fencer --role fencer -o json')),
+  )
+  const postinst = await readFile(new URL('../../../deploy/deb/postinst', import.meta.url), 'utf8')
+  await a.ok(`ln -s keelson-coordinator/current /opt/keelson
+    cp /opt/keelson/deploy/systemd/keelson-fencer.service /etc/systemd/system
+    echo KEELSON_SERVER=${a.address}:7443 >/etc/keelson/fencer.env
+    (set -- configure 0; package=keelson-fencer unit=keelson-fencer\n${postinst})
+    cd /etc/keelson/fencer && umask 027
+    echo '${token}' >token
+    sed -n '/BEGIN/,/END/s/^ *//p' /var/lib/keelson/config.yaml >ca.pem
+    echo 'nodes: { b: { address: "redfish://127.0.0.1:8443/redfish/v1/Systems/1", username: u, password: p } }' >bmcs.yaml
+    systemctl enable -q --now keelson-fencer`)
+  await expect
+    .poll(() => keelson(...words('node show b -o json')), { interval: 3_000, timeout: 240_000 })
+    .toContain('redfish://')
+  const upgrade = words(`cluster upgrade --no-agents --release ${release} --timeout 4m -o json`)
+  const program = (): Promise<string> =>
+    a.ok('readlink /proc/$(systemctl show -P MainPID keelson-fencer)/exe')
+  // The fencer's user cannot start a release in this directory.
+  await a.ok('mkdir -m 700 /opt/keelson-fencer')
+  expect((await site.run(upgrade)).stderr).toContain('fencer a failed, and was rolled back')
+  expect(await program()).toMatch(/^\/opt\/keelson-coordinator/)
+  await a.ok('chmod 755 /opt/keelson-fencer')
+  expect(JSON.parse(await keelson(...upgrade)).fencers).toEqual(['a'])
+  expect(await program()).toMatch(/^\/opt\/keelson-fencer/)
+  expect(JSON.parse(await keelson(...upgrade)).fencers).toEqual([])
+  await a.ok('systemctl stop keelson-fencer')
+  expect((await site.run(upgrade)).stderr).toContain('fencer a is not upgraded')
 })
 
 it('grows to two coordinators and a witness', async () => {

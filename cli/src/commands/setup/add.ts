@@ -9,7 +9,7 @@ import {
   type Node,
   NodeServiceService,
 } from '@keelson/shared/api'
-import { checkName } from '@keelson/shared/model'
+import { checkName, hostOf } from '@keelson/shared/model'
 import { type Client, listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { cidrContains } from '../../resource/index.ts'
@@ -55,21 +55,23 @@ import {
   text,
   toggle,
 } from '../../verb/index.ts'
+import { createLogins } from '../cluster/lifecycle/index.ts'
 import { AGENT_MACHINE, presenceOf } from '../node/enroll.ts'
 import { withRetries } from './api-session.ts'
+import { type ExistingNodes, extendNatRules, openExistingNodes } from './existing-nodes.ts'
 import { connectBridge, connectNat, NAT_BRIDGE, prepareNat, subnetsOf } from './networks.ts'
 import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
 
 /** What a new node must match. */
-interface ExistingCluster {
+interface ExistingCluster extends ExistingNodes {
   readonly clusterId: string
   /** The running coordinators; empty with an embedded store. */
   readonly coordinators: readonly string[]
-  readonly nodes: readonly Node[]
+  /** The node names and IP addresses of the etcd members that are down. */
+  readonly failedMembers: readonly string[]
   readonly bridges: readonly Bridge[]
   /** The IPv4 addresses of nodes and coordinators. */
   readonly addresses: readonly string[]
-  readonly hasNat: boolean
   /** Empty if no node has DRBD. */
   readonly drbdVersion: string
 }
@@ -127,7 +129,9 @@ export const add = defineVerb({
     const files = await findPackageFiles(session, answers.drbdPackage)
     const agent = await findAgent(session, flags.agent)
     const plan = planAddition(servers, cluster, answers, agent, report)
-    await checkConnectivity(plan.servers, report)
+    using logins = createLogins(session, { ...flags, ssh: [] })
+    const existing = await openExistingNodes(session, logins, cluster, plan.servers)
+    await checkConnectivity(plan.servers, report, existing)
     session.progress.clear()
     if (flags.dryRun) await session.print(planView(plan, report.problems))
     refuseFailures(report)
@@ -136,8 +140,10 @@ export const add = defineVerb({
     const pending = plan.servers.filter((one) => !one.facts.record?.isComplete)
     if (pending.length > 0) await confirmPlan(session, plan, report, answers, flags.yes)
     const api = { ...withRetries(session, client), servers: async () => coordinators }
+    await extendNatRules(session, [...existing, ...servers], plan.servers)
     await addServers(api, pending, cluster, answers, { agent, drbd: { source: plan.drbd!, files } })
     for (const server of servers) await recordNode(session.terminal, server.name, server.ssh)
+    for (const server of plan.servers) warnOfLostMember(session, server, cluster)
     const nodes = plan.servers.map((one) => ({ name: one.name, changed: pending.includes(one) }))
     await session.print({
       json: { nodes },
@@ -149,6 +155,17 @@ export const add = defineVerb({
     })
   },
 })
+
+function warnOfLostMember(
+  { progress }: Session,
+  { controlPlane, name, plan, ssh }: Planned,
+  { failedMembers }: ExistingCluster,
+): void {
+  if (!controlPlane.isManaged && [name, plan.address].some((one) => failedMembers.includes(one)))
+    progress.warn(
+      `the etcd member of ${name} is still down; run: keelson cluster coordinator replace ${name} ${ssh}`,
+    )
+}
 
 async function readCluster(client: Client): Promise<ExistingCluster> {
   const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
@@ -177,7 +194,10 @@ async function readCluster(client: Client): Promise<ExistingCluster> {
     clusterId: status!.clusterId,
     coordinators,
     addresses: addresses.filter((one) => isIPv4(one)),
-    hasNat: bridges.some(({ meta }) => meta?.name === NAT_BRIDGE),
+    failedMembers: status!.storeMembers
+      .filter(({ problem }) => problem)
+      .flatMap(({ endpoint, node = '' }) => [node, hostOf(endpoint)]),
+    natNodes: bridges.filter(({ meta }) => meta?.name === NAT_BRIDGE).map(({ spec }) => spec!.node),
     nodes,
     bridges,
     drbdVersion: nodes.map((node) => node.status?.replication?.moduleVersion).find(Boolean) ?? '',
@@ -245,12 +265,6 @@ function planAddition(
         name,
         'is part of an unfinished cluster init; repeat that, or run keelson cluster reset',
       )
-    for (const subnet of cluster.hasNat ? subnetsOf({ ...server, plan }) : [])
-      if (!cluster.addresses.some((address) => cidrContains(subnet, address)))
-        report.warn(
-          name,
-          `to keep VMs from its DRBD ports, add ${subnet} to /etc/keelson/nat.nft on the other nodes`,
-        )
     if (uplink) checkUplinkInterface({ ...server, plan }, uplink, true, report)
     return { ...server, plan }
   })
@@ -283,7 +297,7 @@ async function addServers(
 ): Promise<void> {
   const { clusterId } = cluster
   const { agent, drbd } = software
-  const hasNat = cluster.hasNat && answers.uplink !== 'none'
+  const hasNat = cluster.natNodes.length > 0 && answers.uplink !== 'none'
   const record = ({ facts, host, plan }: Planned<Server>, isComplete: boolean): Promise<void> =>
     writeRecord(host, { ...facts.record, server: plan, drbd: drbd.source, isComplete })
   await onEachServer(api, servers, async (server, own) => {

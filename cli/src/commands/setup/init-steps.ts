@@ -22,6 +22,7 @@ import type { Session } from '../../verb/index.ts'
 import { untilHealthy } from '../node/agent-health.ts'
 import { readCredentials, sessionFor } from './api-session.ts'
 import { storeDefaults } from './defaults.ts'
+import { extendNatRules } from './existing-nodes.ts'
 import { connectBridge, connectNat, createNetworks, prepareNat, subnetsOf } from './networks.ts'
 import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
 import { testReplication } from './verify.ts'
@@ -72,6 +73,7 @@ export async function buildCluster(
     )
 
   await record(false)
+  await extendNatRules(session, servers, servers)
   await onEachServer(session, servers, async (server, own) => {
     const needsRelease = server.plan.role !== 'node' && !server.controlPlane.isManaged
     await Promise.all([
