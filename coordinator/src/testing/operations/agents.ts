@@ -21,8 +21,13 @@ import { convergedReport } from '../report.ts'
 export function nextReport(state: StateView, node: string): ObservedState {
   const desired = deriveDesiredState(state, node)
   const report = convergedReport(state, node, desired)
+  const hasReturned = [...state.volumes.values()].some(({ status }) =>
+    status.replicas.some((one) => one.node === node && one.phase === 'Unknown'),
+  )
   return {
     ...report,
+    // A full report begins a session, before which the node may have rebooted.
+    full: hasReturned,
     replicas: report.replicas.map((item, index) =>
       withDrbdState(state, node, desired.replicas[index]!, item),
     ),
@@ -61,10 +66,13 @@ function withDrbdState(
     peers.filter((peer) => !isOnline(state, peer.node)).map((peer) => [peer.node, 0]),
   )
   const isSyncing = desired.role === 'Diskful' && !parked && !hasData
-  const replication = replicationState(
-    desired,
-    isSyncing ? { apart, disk: 'Inconsistent' } : { apart },
-  )!
+  const voters = peers.filter(({ role }) => role !== 'Diskless')
+  const absent = voters.filter((peer) => apart.has(peer.node))
+  const replication = replicationState(desired, {
+    apart,
+    ...(isSyncing && { disk: 'Inconsistent' }),
+    ...(desired.replication.quorum && { quorum: absent.length * 2 <= voters.length }),
+  })!
   const { verifiedToken: _, ...unverified } = item
   return { ...(reachesAll ? item : unverified), replication }
 }

@@ -94,7 +94,6 @@ describe.each(['two replicas', 'three nodes'] as const)('%s', (layout) => {
     const target = heal(cluster)!
     report(cluster, 'b', { without: 'a', isFirst: true })
     report(cluster, target, { without: 'a' })
-    if (layout === 'three nodes') await cluster.script('node confirm-off a')
     await cluster.script('volume attach v --node b')
   })
 
@@ -127,6 +126,36 @@ it.each<[string, Report, boolean]>([
       isCurrent ? undefined : 'breaks-redundancy',
     )
   }
+})
+
+it.each<[string, Report, Report, string | undefined]>([
+  ['is cut off from both', {}, { without: 'a' }, undefined],
+  ['still reaches the target', {}, {}, 'in-use'],
+  ['last reported quorum on its own', { without: 'bc' }, { without: 'a' }, 'in-use'],
+])('judges a writer that %s during a move to the tiebreaker', async (_, last, target, refusal) => {
+  const cluster = await attachedOnA('three nodes')
+  await cluster.script('volume move v --from a --to c')
+  report(cluster, 'cb')
+  report(cluster, 'a', last)
+  report(cluster, 'b', { without: 'a' })
+  report(cluster, 'c', target)
+  await loseA(cluster)
+  const attach = { volume: 'v', node: 'b', sharedMs: 0, force: false }
+  expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(refusal)
+})
+
+it('accepts a forced attach on the survivor of two attached nodes', async () => {
+  const cluster = await attachedOnA()
+  cluster.run('AttachVolume', 'v', { volume: 'v', node: 'b', sharedMs: 600_000, force: false })
+  report(cluster, 'bc', { without: 'a' })
+  await loseA(cluster)
+  heal(cluster)
+  report(cluster, 'b', { without: 'a', isFirst: true })
+  cluster.settle()
+  expect(cluster.state.runningOperations()).toHaveLength(1)
+  await cluster.script('volume attach v --node b --force')
+  cluster.settle()
+  expect(cluster.state.runningOperations()).toEqual([])
 })
 
 it('trusts two of three replicas after a power cut, although one resyncs', async () => {

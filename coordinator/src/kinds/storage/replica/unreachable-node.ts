@@ -56,11 +56,14 @@ export function mayStillWrite(state: StateView, volume: Volume, node: string): b
 /**
  * Whether the node cannot write, because it needs quorum and more than half of the votes are known
  * to be elsewhere. It needs quorum only if it knows every voter: its last report lists its
- * configured peers. A replica added by a move does not count until the move ends.
+ * configured peers.
  */
 export function lacksMajority(state: StateView, volume: Volume, node: string): boolean {
-  const known = { ...volume, status: { ...volume.status, replicas: countedReplicas(volume) } }
-  const own = known.status.replicas.find((one) => one.node === node)
+  const replicas = countsMoveTarget(state, volume, node)
+    ? volume.status.replicas
+    : countedReplicas(volume)
+  const known = { ...volume, status: { ...volume.status, replicas } }
+  const own = replicas.find((one) => one.node === node)
   const { replication } = { ...own, ...own?.lastWords }
   if (!own || !replication || !needsQuorum(state, known) || !isNodeLost(state, volume, node))
     return false
@@ -73,6 +76,22 @@ export function lacksMajority(state: StateView, volume: Volume, node: string): b
   const counted = isDiskful(own) ? votes : votes.filter(isDiskful)
   const elsewhere = counted.filter((one) => one !== own && isElsewhere(state, one, node))
   return elsewhere.length * 2 > counted.length
+}
+
+/**
+ * Whether a move's target, such as the former tiebreaker, votes against the node. The node may have
+ * the configuration from before or after the move began. It has quorum in neither if it knows the
+ * target, has quorum enabled and is cut off from every voter.
+ */
+function countsMoveTarget(state: StateView, volume: Volume, node: string): boolean {
+  const own = volume.status.replicas.find((one) => one.node === node)
+  const { replication } = { ...own, ...own?.lastWords }
+  if (!volume.status.move || replication?.quorum === undefined) return false
+  const isKnown = (one: Replica): boolean =>
+    replication.peers.some((peer) => peer.node === one.node)
+  return votersOf(state, volume).every(
+    (one) => one === own || (isKnown(one) && isElsewhere(state, one, node)),
+  )
 }
 
 /** Whether a replica is online, Ready, and has not even reached Connected with the node. */

@@ -9,6 +9,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { mayHaveMissedWrites } from '../replica/missed-writes.ts'
 import {
   putVolume,
   requireAvailable,
@@ -38,7 +39,10 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const own = attachments.find((one) => one.node === node)
   const overridesQuorum = lacksQuorumOn(state, volume, node)
   const isRepeated = own && (own.expiresAt === undefined || sharedMs === 0)
-  if (isRepeated && !overridesQuorum) {
+  const overridesDistrust =
+    command.force &&
+    volume.status.replicas.some((one) => one.node === node && mayHaveMissedWrites(one))
+  if (isRepeated && !overridesQuorum && !overridesDistrust) {
     cancelDetach(draft, name, node)
     return draft.decision({ name })
   }
