@@ -1,11 +1,11 @@
-/** The Settings page against a real coordinator. */
+/** The pages that change the whole cluster, against a real coordinator. */
 import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { startCluster } from '../manifests/cluster.ts'
 import { startBrowser } from './browser.ts'
 import { signIn, visibleText } from './user.ts'
 
-it('changes a setting, and follows a change from the CLI', async () => {
+it('changes a setting, follows the CLI, and shuts the cluster down and starts it', async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using cluster = await startCluster()
   await using browser = await startBrowser()
@@ -24,5 +24,17 @@ it('changes a setting, and follows a change from the CLI', async () => {
   expect(await cluster.ok('export settings')).toContain('replication.heal-after: "1h30m"')
   await cluster.ok('cluster settings set replication.heal-after=3d')
   await expect.poll(() => visibleText(row)).toContain('3d')
+
+  await user.visit('coordinators')
+  await user.open('Shut down cluster', { Confirmation: 'shut down' })
+  expect(await user.command()).toBe('keelson cluster shutdown --no-power-off')
+  expect(await cluster.ok('cluster start --dry-run')).toContain('is not shut down')
+  await user.submit()
+  expect(await cluster.ok('cluster status')).toContain('The cluster is shut down')
+  await expect.poll(() => visibleText(user.page.locator('main'))).toContain('can be powered off')
+  await user.audit('cluster-shut-down')
+  await user.open('Start cluster')
+  await user.submit()
+  expect(await cluster.ok('cluster start --dry-run')).toContain('is not shut down')
   expect(user.errors).toEqual([])
 })

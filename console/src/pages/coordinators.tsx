@@ -1,8 +1,18 @@
-/** The page that shows the status of coordinators and etcd members. */
-import type { ClusterStatus, CoordinatorMember, StoreMember } from '@keelson/shared/model'
+/** The page that shows the status of coordinators and etcd members, and a cluster shutdown. */
+import type {
+  ClusterShutdown,
+  ClusterStatus,
+  CoordinatorMember,
+  StoreMember,
+} from '@keelson/shared/model'
 import { getClusterStatus } from '@keelson/shared/web'
 import type { ComponentChildren, JSX } from 'preact'
-import { ActionButtons, FORGET_COORDINATOR } from '../actions/index.ts'
+import {
+  ActionButtons,
+  FORGET_COORDINATOR,
+  SHUT_DOWN_CLUSTER,
+  START_CLUSTER,
+} from '../actions/index.ts'
 import { type Column, CopyCommand, QueryView, Section, State, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { bytes } from '../format.ts'
@@ -70,17 +80,36 @@ function rowsOf({
   ]
 }
 
+function describeShutdown({ pending }: ClusterShutdown): string {
+  return pending.length > 0
+    ? `The cluster is shutting down. Keep the servers on: ${pending.join(', ')}.`
+    : 'The cluster is shut down, and the servers can be powered off. VMs stay off until you start it.'
+}
+
 export function Coordinators(): JSX.Element {
   const answer = useQuery(getClusterStatus, {}, { on: ['node'], everyMs: REFRESH_MS })
   const split = answer.value?.status?.findings?.find(({ reason }) => reason === 'StoreSplit')
+  const shutdown = answer.value?.status?.shutdown
   return (
     <div class="page">
       <header class="title">
         <h1>Control plane</h1>
         <span class="acts">
+          {answer.value && (
+            <ActionButtons
+              actions={[shutdown ? START_CLUSTER : SHUT_DOWN_CLUSTER]}
+              rows={[{ meta: { name: '' } }]}
+              noun="cluster"
+            />
+          )}
           <CopyCommand command="keelson cluster coordinator list" />
         </span>
       </header>
+      {shutdown && (
+        <p class="note warn" role="status">
+          {describeShutdown(shutdown)}
+        </p>
+      )}
       {split && (
         <p class="note warn">
           {split.summary}: {split.effect}.
