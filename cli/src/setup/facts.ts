@@ -49,8 +49,6 @@ export interface Facts {
   readonly isClockSynchronized: boolean
   /** Mean time of a small synchronous write in /var/lib. */
   readonly fsyncMs: number
-  /** Version of the module that modprobe would load; empty without one. */
-  readonly drbdVersion: string
   readonly hasDrbdDevices: boolean
   readonly runsOvn: boolean
   /** Such as "tcp/22". */
@@ -90,7 +88,6 @@ const SCRIPT = String.raw`
   probe=$(mktemp -p /var/lib) &&
     say fsync "$(dd if=/dev/zero of="$probe" bs=4k count=${FSYNC_WRITES} oflag=dsync 2>&1 | tail -n 1)"
   rm -f "$probe"
-  say drbd "$(modinfo -F version drbd)"
   ! systemctl -q is-active ovn-controller ovn-northd || say ovn yes
   ss -Hlntu | while read -r protocol _ _ _ address _; do say listening "$protocol $address"; done
   say links "$(ip -j address)"
@@ -141,7 +138,6 @@ export function parseFacts(text: string): Facts {
     hasSecureBoot: one('secure-boot') === '1',
     isClockSynchronized: one('synchronized') === 'yes',
     fsyncMs: (fsyncSeconds * 1_000) / FSYNC_WRITES,
-    drbdVersion: one('drbd'),
     hasDrbdDevices: one('drbd-device') === 'yes',
     runsOvn: one('ovn') === 'yes',
     listening: all('listening').map((socket) => socket.replace(/ .*:/, '/')),

@@ -9,8 +9,8 @@ export const DRBD_8_COST =
   'at most two replicas, no quorum, no automatic VM failover without a fencer, and a later switch to DRBD 9 needs each volume converted'
 
 /** Whether the DRBD 9 module is installed for the running kernel. */
-export function hasDrbd9({ facts }: SurveyedServer): boolean {
-  return facts.drbdVersion.startsWith('9.')
+export function hasDrbd9({ survey }: SurveyedServer): boolean {
+  return survey.drbdVersion.startsWith('9.')
 }
 
 /** The source that the answers or the servers determine; undefined if the operator must choose. */
@@ -46,8 +46,8 @@ export function planDrbd(
   for (const server of servers) {
     const { facts, name, survey } = server
     if (source === '8.4') {
-      if (!facts.drbdVersion.startsWith('8.4'))
-        report.fail(name, `its kernel's DRBD is ${facts.drbdVersion || 'missing'}, not 8.4`)
+      if (!survey.drbdVersion.startsWith('8.4'))
+        report.fail(name, `its kernel's DRBD is ${survey.drbdVersion || 'missing'}, not 8.4`)
     } else if (hasDrbd9(server)) continue
     else if (facts.hasDrbdDevices || survey.agent.clusterId !== '')
       report.fail(name, 'already uses DRBD 8.4, which cannot be replaced while it is in use')

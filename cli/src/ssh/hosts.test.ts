@@ -108,6 +108,8 @@ describe('the preflight', () => {
     [{ free: '199' }, 'room', 'fails', '199B free in /opt, 200B needed'],
     [{ package: 'lvm2' }, 'tools', 'warning', 'missing: lvm2'],
     [{ module: 'drbd' }, 'kernel modules', 'warning', 'missing: drbd'],
+    [{ drbd: '8.4.11' }, 'kernel modules', 'warning', 'install DRBD 9'],
+    [{ drbd: '9.3.3' }, 'kernel modules', 'ok', 'all installed'],
     [{ listening: '7001' }, 'ports', 'warning', '7001'],
     [{ listening: '22' }, 'ports', 'ok', 'free'],
     [{ cluster: 'c2', node: 'n9' }, 'agent', 'fails', 'member n9 of another cluster, c2'],

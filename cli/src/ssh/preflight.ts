@@ -38,7 +38,7 @@ const CLOCK_LIMIT_MS = 60_000
 
 /** All checks, in a fixed order. */
 export function preflight(survey: Survey, membership: Membership): Check[] {
-  const { agent, freeBytes, hasSystemd, machine, missingModules, missingPackages } = survey
+  const { agent, freeBytes, hasSystemd, machine, missingPackages } = survey
   const neededBytes = 2 * membership.agent.sizeBytes
   const clock = Math.abs(survey.clockAheadMs)
   const foreign = agent.clusterId !== '' && agent.clusterId !== membership.clusterId
@@ -87,9 +87,7 @@ export function preflight(survey: Survey, membership: Membership): Check[] {
           'warning',
           `missing: ${missingPackages.join(' ')}; use --install-packages to install them`,
         ),
-    missingModules.length === 0
-      ? check('kernel modules', 'ok', 'all installed')
-      : check('kernel modules', 'warning', `missing: ${missingModules.join(' ')}`),
+    check('kernel modules', ...judgeModules(survey)),
     survey.takenPorts.length === 0
       ? check('ports', 'ok', 'free')
       : check(
@@ -106,6 +104,15 @@ export function preflight(survey: Survey, membership: Membership): Check[] {
         ? (membership.reinstalled ? REINSTALLED : NAMES)[membership.presence]
         : OWN_NAME),
     ),
+  ]
+}
+
+function judgeModules({ drbdVersion, missingModules }: Survey): [Check['result'], string] {
+  if (missingModules.length > 0) return ['warning', `missing: ${missingModules.join(' ')}`]
+  if (!drbdVersion.startsWith('8.')) return ['ok', 'all installed']
+  return [
+    'warning',
+    `DRBD ${drbdVersion} allows two replicas and no quorum; in a new cluster, install DRBD 9 before the first volume`,
   ]
 }
 

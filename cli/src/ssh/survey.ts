@@ -45,6 +45,8 @@ export interface Survey {
   /** Debian packages whose tools are missing. */
   readonly missingPackages: readonly string[]
   readonly missingModules: readonly string[]
+  /** Of the module that modprobe would load; empty without one. */
+  readonly drbdVersion: string
   /** Ports of replicated volumes that something else listens on. */
   readonly takenPorts: readonly number[]
   /** Coordinators that the node cannot reach. */
@@ -104,6 +106,7 @@ function surveyScript(servers: readonly string[]): string {
     for module in ${MODULES.join(' ')}; do
       [ -d /sys/module/$module ] || modprobe -n -q $module || say module $module
     done
+    say drbd "$(modinfo -F version drbd 2>/dev/null)"
     ss -Hltn 2>/dev/null | while read -r _ _ _ address _; do say listening "\${address##*:}"; done
     ${reach.join('\n')}
     say disks "$(lsblk -J -b -o NAME,TYPE,SIZE,MODEL,FSTYPE,PTTYPE,MOUNTPOINT 2>/dev/null | tr -d '\\n')"
@@ -142,6 +145,7 @@ export function parseSurvey(
     freeBytes: Number(one('free')),
     missingPackages: all('package'),
     missingModules: all('module'),
+    drbdVersion: one('drbd'),
     takenPorts: [...listening].filter((port) => port >= FIRST_PORT && port <= LAST_PORT),
     unreachable: all('unreachable'),
     disks: parseDisks(one('disks')),
