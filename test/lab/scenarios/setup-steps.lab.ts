@@ -131,7 +131,7 @@ it('upgrades a fencer, after a rollback', async () => {
   expect(await program()).toMatch(/^\/opt\/keelson-fencer/)
   expect(JSON.parse(await keelson(...upgrade)).fencers).toEqual([])
   await a.ok('systemctl stop keelson-fencer')
-  expect((await site.run(upgrade)).stderr).toContain('fencer a is not upgraded')
+  expect(JSON.parse(await keelson(...upgrade)).skippedFencers).toMatchObject([{ name: 'a' }])
 })
 
 it('grows to two coordinators and a witness', async () => {

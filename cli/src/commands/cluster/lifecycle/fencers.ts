@@ -17,26 +17,34 @@ import { reporter } from './prompts.ts'
 /** The leader keeps a node's list of fencers when the last one disconnects, and reports this. */
 const DISCONNECTED = 'no fencer is connected'
 
-/** The fencers that lack the release. Warns of those that the CLI cannot manage. */
+/** The fencers that lack the release, and those that the CLI cannot manage. */
+export interface FencerPlan {
+  readonly fencers: readonly FencerUpgrade[]
+  readonly skippedFencers: readonly { readonly name: string; readonly reason: string }[]
+}
+
+/** Logs in to each fencer's server, and warns of those that it skips. */
 export async function findOutdatedFencers(
   session: Session,
   logins: Logins,
   plane: ControlPlane,
   release: Release,
-): Promise<FencerUpgrade[]> {
-  const outdated: FencerUpgrade[] = []
+): Promise<FencerPlan> {
+  const fencers: FencerUpgrade[] = []
+  const skippedFencers: { name: string; reason: string }[] = []
   for (const name of new Set(plane.nodes.flatMap(({ status }) => status?.power?.fencers ?? []))) {
     try {
       const host = await connectFencer(logins, plane, name)
       await logins.lock(host, name)
       const upgrade = await planFencerUpgrade({ host, name }, release)
-      if (upgrade) outdated.push(upgrade)
+      if (upgrade) fencers.push(upgrade)
     } catch (error) {
       session.terminal.signal.throwIfAborted()
+      skippedFencers.push({ name, reason: errorChain(error) })
       session.progress.warn(`fencer ${name} is not upgraded: ${errorChain(error)}`)
     }
   }
-  return outdated
+  return { fencers, skippedFencers }
 }
 
 /** A fencer chooses its own name, so the name is never used as a host name. */

@@ -58,7 +58,7 @@ export const upgrade: Verb = defineVerb({
     for (const server of pending) if (!server.state.isManaged) await readReleaseDropIn(server)
     const members = plane.etcd?.healthy ?? []
     const outdated = members.filter(({ state }) => state.isEtcdOutdated)
-    const fencers = await findOutdatedFencers(session, logins, plane, release)
+    const { fencers, skippedFencers } = await findOutdatedFencers(session, logins, plane, release)
     const hasAgents = flags.agents && plane.nodes.length > 0
     const plan = [
       ...pending.map(({ name, role }) => `Upgrade the ${role} on ${name}.`),
@@ -85,6 +85,7 @@ export const upgrade: Verb = defineVerb({
       backup,
       servers: pending.map(({ name }) => name),
       fencers: fencers.map(({ name }) => name),
+      skippedFencers,
       nodes,
     }
     await printOutcome(session, `cluster/${clusterId}`, `runs ${version}`, fields)
