@@ -4,6 +4,7 @@
 interface Replica {
   readonly node: string
   readonly role: string
+  readonly phase: string
   readonly replication?: { readonly disk: string; readonly peers?: readonly Peer[] }
 }
 
@@ -29,12 +30,26 @@ export function diskfulNodes({ status }: Volume): string[] {
     .map(({ node }) => node)
 }
 
+/** The nodes that report an up-to-date replica, sorted. */
+export function upToDateNodes({ status }: Volume): string[] {
+  return status.replicas
+    .filter(({ phase }) => phase === 'REPLICA_PHASE_READY')
+    .flatMap(({ node, replication }) => (replication?.disk === 'UpToDate' ? node : []))
+    .sort()
+}
+
 /** Whether some replica sees, or does not see, the one on `node`. */
 export function connectedTo(node: string, connected: boolean): (volume: Volume) => boolean {
   return (volume) =>
     peersOf(volume).some(
       (peer) => peer.node === node && (peer.connection === 'Connected') === connected,
     )
+}
+
+/** Whether the replica on `node` reports a connection to each of the others. */
+export function isFullyConnected({ status: { replicas } }: Volume, node: string): boolean {
+  const peers = replicas.find((one) => one.node === node)?.replication?.peers ?? []
+  return peers.filter(({ connection }) => connection === 'Connected').length === replicas.length - 1
 }
 
 /** Whether every replica is up to date and sees the others so. */

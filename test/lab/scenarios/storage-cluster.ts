@@ -1,4 +1,4 @@
-/** Lab nodes with a thin LVM pool each, and what the DRBD 9 scenarios do to them. */
+/** Lab nodes with a pool each, and what the DRBD 9 scenarios do to them. */
 import { expect } from 'vitest'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { type Lab, startLab } from '../index.ts'
@@ -7,6 +7,8 @@ import { diskfulNodes, isEqual } from './replicas.ts'
 
 /** An emulated node on a busy machine can take more than DRBD's default 0.5 s to answer a ping. */
 export const PATIENT = '--drbd-option net.ping-timeout=40'
+/** On the ext4 file system that survives a power cut. */
+const FILE_POOL = '/opt/lab/state/pool'
 
 /** The cluster ends with its scope, and the lab with it. */
 export interface StorageCluster extends AsyncDisposable {
@@ -25,14 +27,32 @@ export interface StorageCluster extends AsyncDisposable {
   expectEqualBytes(volume: string): Promise<void>
 }
 
+/** The size and storage of the cluster. */
+export interface StorageClusterOptions {
+  /** Default 3. */
+  readonly hosts?: number
+  /** Default LVM_THIN. File pools need far less CPU time, because listing them runs no tool. */
+  readonly poolKind?: 'LVM_THIN' | 'FILE_THIN'
+}
+
 /** Starts the lab of that name, with the pool `fast` and the classes `ext4` and `pair`. */
-export async function startStorageCluster(name: string, hosts = 3): Promise<StorageCluster> {
+export async function startStorageCluster(
+  name: string,
+  { hosts = 3, poolKind = 'LVM_THIN' }: StorageClusterOptions = {},
+): Promise<StorageCluster> {
   await using stack = new AsyncDisposableStack()
   const lab = stack.use(await startLab({ name, hosts }))
   const cluster = stack.use(await startLabCluster(lab))
   const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
-  for (const host of lab.hosts)
-    await keelson(`pool create fast --node ${host.name} --kind LVM_THIN --disks ${host.disk('d1')}`)
+  // A busy emulated node misses heartbeats, and may time out while it examines its empty disk.
+  await keelson('cluster settings set node.offline-after=45s')
+  await Promise.all(
+    lab.hosts.map(({ disk, name: node }) => {
+      const place =
+        poolKind === 'FILE_THIN' ? `--path ${FILE_POOL}` : `--disks ${disk('d1')} --wipe --yes`
+      return keelson(`pool create fast --node ${node} --kind ${poolKind} ${place}`)
+    }),
+  )
   await keelson(`class create ext4 --replicas 3 --filesystem ext4 ${PATIENT}`)
   await keelson(`class create pair --replicas 2 ${PATIENT}`)
   const owned = stack.move()
