@@ -220,6 +220,18 @@ describe('a replicated replica', () => {
       'copying from n2: 75 %, 256 KiB left',
     ],
     [
+      'syncs from the second of two peers',
+      {
+        disk: 'Inconsistent',
+        peers: [
+          peer({ replication: 'PausedSyncT', outOfSyncBytes: MIB }),
+          peer({ node: 'n3', replication: 'SyncTarget', outOfSyncBytes: MIB / 4 }),
+        ],
+      },
+      'Pending',
+      'copying from n3: 75 %, 256 KiB left',
+    ],
+    [
       'waits to be filled',
       {
         disk: 'Inconsistent',

@@ -244,7 +244,10 @@ function judge(
   if (state.disk === 'UpToDate') return { phase: 'Ready', message: problem }
   if (state.disk === 'Failed' || state.disk === 'Diskless')
     return { phase: 'Failed', message: `its disk is ${state.disk}` }
-  const source = state.peers.find(({ replication }) => /SyncTarget|PausedSyncT/.test(replication))
+  // DRBD 9 syncs from one peer at a time, and shows the others as paused.
+  const source =
+    state.peers.find(({ replication }) => replication === 'SyncTarget') ??
+    state.peers.find(({ replication }) => replication === 'PausedSyncT')
   if (source) return { phase: 'Pending', message: syncing(source, wanted.sizeBytes) }
   return { phase: 'Pending', message: problem || `${state.disk}, ${whoIsMissing(state)}` }
 }
