@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
-import { isEqual, isFullyConnected, upToDateNodes } from './replicas.ts'
+import { diskfulNodes, isEqual, isFullyConnected, upToDateNodes } from './replicas.ts'
 import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 const WRITER = 'n1'
@@ -23,6 +23,10 @@ const MOVES = [
 let storage: StorageCluster
 beforeAll(async () => {
   storage = await startStorageCluster('interrupted-moves', { hosts: 4, poolKind: 'FILE_THIN' })
+  // At this rate a copy takes about 100 s, so the power fails in the middle of it.
+  await storage.keelson(
+    `class create slow --replicas 3 ${PATIENT} --drbd-option disk.c-max-rate=250k`,
+  )
 })
 afterAll(() => storage?.[Symbol.asyncDispose]())
 
@@ -55,8 +59,6 @@ it('keeps every write when the source, the target or a third replica loses power
   const { cluster, keelson, lab } = storage
   const writer = lab.host(WRITER)
   await keelson('cluster settings set replication.heal-after=1m replication.resyncs-per-node=8')
-  // At this rate a copy takes about 100 s, so the power fails in the middle of it.
-  await keelson(`class create slow --replicas 3 ${PATIENT} --drbd-option disk.c-max-rate=250k`)
   const journals = MOVES.map(({ volume }) => createJournal(volume, false, WRITE_PAUSE_SECONDS))
   for (const { to, volume } of MOVES) {
     await keelson(`node cordon ${to}`)
@@ -96,3 +98,31 @@ it('keeps every write when the source, the target or a third replica loses power
     await storage.expectEqualBytes(volume)
   }
 }, 2_400_000)
+
+// The other peers reject such a target as unrelated, until its agent restarts the sync.
+it('finishes a move whose target first meets the node that skipped the initial sync', async () => {
+  const { cluster, keelson, lab } = storage
+  await keelson('node cordon n4')
+  await keelson('volume create refused --size 8MiB --class slow')
+  await keelson('node uncordon n4')
+  const [first = '', ...others] = diskfulNodes(await cluster.untilVolume('refused', isEqual))
+  const [writer, target] = [lab.host(others[0]!), lab.host('n4')]
+  const journal = createJournal('refused', false, WRITE_PAUSE_SECONDS)
+  await storage.takeOver('refused', writer.name)
+  await journal.start(writer)
+
+  for (const node of others) lab.cut(node, 'n4')
+  await keelson('volume resync refused --pause')
+  await keelson(`volume move refused --from ${first} --to n4 --no-wait`)
+  await target.ok('until drbdsetup status refused | grep PausedSyncT; do sleep 3; done')
+  for (const node of others) lab.heal(node, 'n4')
+  await cluster.untilVolume('refused', (found) => isFullyConnected(found, 'n4'))
+  await keelson('volume resync refused --resume')
+
+  const moved = await cluster.untilVolume('refused', ({ status }) => !status.move)
+  expect(diskfulNodes(moved).sort()).toEqual([...others, 'n4'].sort())
+  await journal.progress()
+  await journal.stop(writer)
+  await journal.expectRecords(writer, 'refused', journal.acknowledged)
+  await storage.expectEqualBytes('refused')
+})

@@ -1,6 +1,6 @@
 /**
- * Creates, moves and checks DRBD metadata. It is created only once per replica: without its
- * history, DRBD could mistake old data for new or new for old.
+ * Creates, moves and checks DRBD metadata. It is never recreated for a replica that has had data:
+ * without its history, DRBD could mistake old data for new or new for old.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DrbdContext, ResourceContext } from './context.ts'
@@ -9,6 +9,8 @@ import { dataBytes } from './metadata-size.ts'
 import { peerSlots } from './versions.ts'
 
 const FORMATS = { Full: 'v09', TwoReplicas: 'v08' } as const
+/** DRBD's current UUID of a replica without data. */
+const JUST_CREATED_UUID = '0000000000000004'
 
 /**
  * Creates a new replica's metadata. Metadata copied from a source volume is wiped, because DRBD
@@ -16,23 +18,43 @@ const FORMATS = { Full: 'v09', TwoReplicas: 'v08' } as const
  * but its metadata is missing.
  */
 export async function makeMetadata(subject: ResourceContext): Promise<void> {
-  const { context, config, signal } = subject
+  const { config } = subject
   const disk = config.disk as string
   await checkSize(subject, disk)
   if (config.provisioned) {
     // While the disk is attached, the kernel has exclusive access to the metadata.
     if (!isAttached(subject)) await checkMetadata(subject)
   } else {
-    const { kind } = context.profile
     if (config.blankBytes === undefined) await wipeMetadata(subject, disk)
     if (config.snapshotBytes !== undefined) await zeroMetadata(subject, disk, config.snapshotBytes)
-    const slots = kind === 'Full' ? [String(peerSlots(kind))] : []
-    const args = [String(config.minor), FORMATS[kind], disk, 'internal', 'create-md', ...slots]
-    if ((await context.tools.meta(args, { signal })) === undefined)
-      throw new KeelsonError('FAILED_PRECONDITION', `cannot create DRBD metadata on ${disk}`)
+    await createMetadata(subject, disk)
   }
   subject.hasSeenMetadata = true
-  await subject.remember({ hasMetadata: true })
+  await subject.remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
+}
+
+/** Recreates the metadata of a detached DRBD 9 replica that has never been up to date. */
+export async function resetMetadata(subject: ResourceContext): Promise<void> {
+  const { context, config, signal } = subject
+  const disk = config.disk as string
+  const place = [String(config.minor), FORMATS.Full, disk, 'internal']
+  // The UUID goes first: after a crash, the old one with a cleared bitmap would skip blocks.
+  const peerId = String(config.replication.peers[0]!.nodeId)
+  const args = ['--node-id', peerId, ...place, 'set-gi', JUST_CREATED_UUID]
+  if ((await context.tools.meta(args, { signal })) === undefined)
+    throw new KeelsonError('FAILED_PRECONDITION', `cannot reset the DRBD metadata on ${disk}`)
+  await createMetadata(subject, disk)
+}
+
+async function createMetadata(
+  { context, config, signal }: ResourceContext,
+  disk: string,
+): Promise<void> {
+  const { kind } = context.profile
+  const slots = kind === 'Full' ? [String(peerSlots(kind))] : []
+  const args = [String(config.minor), FORMATS[kind], disk, 'internal', 'create-md', ...slots]
+  if ((await context.tools.meta(args, { signal })) === undefined)
+    throw new KeelsonError('FAILED_PRECONDITION', `cannot create DRBD metadata on ${disk}`)
 }
 
 async function wipeMetadata(

@@ -312,3 +312,28 @@ it('confirms a skipped initial sync before a promotion, also after an agent rest
     'confirmFirstSync',
   )
 })
+
+describe('a new replica that a peer refuses', () => {
+  const REFUSED = 'Secondary Inconsistent; StandAlone'
+  const SYNCING = `${REFUSED}; Connected SyncTarget Secondary UpToDate`
+  const adopted: ResourceRecord = { ...RECORD, wasUpToDate: false }
+  const created: ResourceRecord = { ...adopted, origin: 'Created' }
+  const reset: ResourceRecord = { ...adopted, origin: 'Reset' }
+
+  it.each<[string, string, Partial<ResourcePlanInput>, string | undefined]>([
+    ['reconnects first', SYNCING, { isDue: () => true }, 'connect'],
+    ['then restarts its sync', SYNCING, {}, 'restartSync'],
+    ['lets the restarted sync finish', SYNCING, { record: reset }, undefined],
+    ['restarts again without a source', REFUSED, { record: reset }, 'restartSync'],
+    ['backs off', REFUSED, { isDue: () => false }, undefined],
+    ['waits for an unreachable peer', 'Secondary Inconsistent; Connecting', {}, undefined],
+    ['keeps former data', REFUSED, { record: { ...created, wasUpToDate: true } }, undefined],
+    ['keeps complete data', 'Secondary Outdated; StandAlone', {}, undefined],
+    ['keeps metadata of unknown age', REFUSED, { record: adopted }, undefined],
+    ['is left alone on 8.4', REFUSED, { profile: profileOf('8.4.11', '9.22.0') }, undefined],
+  ])('%s', (_, state, change, step) => {
+    const input = situation(state, {}, { record: created, isDue: (one) => one !== 'connect' })
+    const config = configFixture(1, { provisioned: true })
+    expect(planResourceStep({ ...input, config, ...change })?.step).toBe(step)
+  })
+})

@@ -2,7 +2,7 @@
  * Plans the next step that brings a DRBD resource to its desired state. Pure; a table in the tests
  * lists what is done, and never done, in each state.
  */
-import { isLinked } from '@keelson/shared/model'
+import { type DesiredPeer, isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
 import {
   canClearOutOfSyncBlocks,
@@ -28,6 +28,7 @@ export type StepName =
   | 'discard'
   | 'disconnect'
   | 'connect'
+  | 'restartSync'
   | 'firstSync'
   | 'confirmFirstSync'
   | 'resolveDispute'
@@ -72,6 +73,7 @@ export function planResourceStep(situation: ResourcePlanInput): PendingResourceS
     findHandshake(situation) ??
     findWrongRole(situation) ??
     findUnconnected(situation) ??
+    findRefusedSync(situation) ??
     findFirstSync(situation) ??
     findSize(situation) ??
     findRole(situation) ??
@@ -201,6 +203,38 @@ function findUnconnected(situation: ResourcePlanInput): PendingResourceStep | un
   if (given.length === 0 || !isDue('connect')) return undefined
   const names = given.map(({ node }) => node).join(' and ')
   return { step: 'connect', text: `has dropped its connection to ${names}` }
+}
+
+/**
+ * A new replica that is still refused after a reconnect. It has never had usable data, so starting
+ * over loses none. A running sync is given up only once, so that it can finish.
+ */
+function findRefusedSync(situation: ResourcePlanInput): PendingResourceStep | undefined {
+  const { config, isDue, kernel, profile, record } = situation
+  if (profile.kind !== 'Full' || !record?.origin || record.wasUpToDate) return undefined
+  if (kernel?.role !== 'Secondary' || kernel.device?.disk !== 'Inconsistent') return undefined
+  if (record.origin === 'Reset' && kernel.peers.some(isSyncTarget)) return undefined
+  // A move fails if its target loses the disk before it is provisioned.
+  if (!config.provisioned || isDue('connect') || !isDue('restartSync')) return undefined
+  const names = findRefusingPeers(config, kernel).map(({ node }) => node)
+  if (names.length === 0) return undefined
+  return { step: 'restartSync', text: `is refused by ${names.join(' and ')}` }
+}
+
+/** The diskful peers to which DRBD has stopped connecting, as it does after a failed handshake. */
+function findRefusingPeers(
+  config: ResourceConfig,
+  kernel: KernelResource | undefined,
+): readonly DesiredPeer[] {
+  return config.replication.peers.filter(
+    ({ nodeId, role }) =>
+      role === 'Diskful' && findPeer(kernel, nodeId)?.connection === 'StandAlone',
+  )
+}
+
+/** Whether a resync from the peer is running or paused. */
+export function isSyncTarget(peer: KernelPeer | undefined): boolean {
+  return peer?.replication === 'SyncTarget' || peer?.replication === 'PausedSyncT'
 }
 
 /**

@@ -21,6 +21,8 @@ export interface ResourceRecord {
   readonly configHash: string
   /** Metadata was made on the backing device; from then on it must be there. */
   readonly hasMetadata: boolean
+  /** How the metadata was last written from scratch; unset if it is older than this record. */
+  readonly origin?: 'Created' | 'Reset'
   /** Its data was once the volume's: never again the state before a first sync. */
   readonly wasUpToDate: boolean
   /** The initial sync was skipped on DRBD 8.4, and the peers have not reconnected since. */

@@ -17,6 +17,7 @@ import {
 } from './plan.ts'
 import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import { checkPort } from './port.ts'
+import { restartInitialSync } from './restart-sync.ts'
 
 /** Does one step; resolves when its effect is seen, or when others have to do their part first. */
 export type Step = (subject: ResourceContext) => Promise<void>
@@ -39,6 +40,12 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
     await subject.settle((kernel) => isStandingAlone(kernel))
   },
   connect: (subject) => patiently(subject, 'connect', () => connect(subject)),
+  restartSync: (subject) =>
+    patiently(subject, 'restartSync', async () => {
+      await restartInitialSync(subject)
+      // Back off, in case the peers refuse for another reason.
+      return false
+    }),
   firstSync,
   confirmFirstSync,
   resolveDispute: (subject) => patiently(subject, 'resolveDispute', () => resolveDispute(subject)),

@@ -68,6 +68,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   connect: (place) =>
     reconnect(place, canAutoResolveSplitBrain(place.situation) && isUnwritten(place)),
   disconnect: () => true,
+  restartSync,
   firstSync,
   confirmFirstSync: repeatHandshake,
   resolveDispute: repeatHandshake,
@@ -104,7 +105,7 @@ function createMetadata({ fabric, kernel, config, remember }: FakeResourceContex
     throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} has room for ${room} bytes`)
   if (config.provisioned) checkMetadata(config, volume)
   else volume.replication = makeMetadata(config.sizeBytes)
-  remember({ hasMetadata: true })
+  remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
   return true
 }
 
@@ -232,6 +233,16 @@ function reconnect(place: FakeResourceContext, discards: boolean): boolean {
   }
   settleReplicaGroup(fabric, group)
   return false
+}
+
+/** Simulated replicas have no bitmap UUIDs, so the order of the connections does not matter. */
+function restartSync(place: FakeResourceContext): boolean {
+  const { fabric, group, kernel, config, remember } = place
+  const member = memberOf(place)
+  for (const link of activeLinks(group, member)) dropLink(fabric, group, link)
+  findDevice(kernel, config).replication = makeMetadata(member.sizeBytes)
+  remember({ origin: 'Reset' })
+  return reconnect(place, false)
 }
 
 /** Makes this node the initial sync source; the plan has checked that no replica has data. */
