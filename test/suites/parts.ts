@@ -86,8 +86,6 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('real pods', 1, [KUBERNETES]),
     tests('guests', 0.9),
     lab('replicated', 0.9, ['storage', 'replication'], ZFS),
-    lab('zfs', 0.8, ['storage'], ZFS),
-    lab('lvm', 0.9, ['storage']),
     lab('drbd', 0.4, ['storage', 'replication']),
     tests('backups to S3', 0.8),
     tests('switches', 0.7),

@@ -10,7 +10,7 @@ it('takes everything when no word is given', () => {
 
 it('takes the suites of a topic, what they need, and the tests whose path has the word', () => {
   const names = namesOf('storage')
-  expect(names).toEqual(expect.arrayContaining(['images', 'ZFS modules', 'units', 'lab: zfs']))
+  expect(names).toEqual(expect.arrayContaining(['images', 'ZFS modules', 'units', 'lab: drbd']))
   expect(names).not.toContain('checks')
   const units = selectParts(PARTS, 'storage').find(({ name }) => name === 'units')
   expect(units?.tests).toContain('agent/src/storage/pools/fake.test.ts')
