@@ -85,8 +85,11 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
   const voters = countedReplicas(volume).filter(
     ({ phase, role }) => role !== 'Diskless' && phase !== 'Deleting',
   )
+  // The voters changed after its last report, so it may have a configuration without quorum.
+  const known = [dead.name, ...(replication?.peers ?? []).map(({ node }) => node)]
   const isOutvoted =
     voters.length > 2 &&
+    voters.every(({ node }) => known.includes(node)) &&
     replicas.some((one) => survivors.includes(one.node) && one.replication?.quorum)
   return !!wasInUse && !isOutvoted && !dead.isConfirmedOff
 }
