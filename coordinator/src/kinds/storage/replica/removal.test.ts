@@ -166,3 +166,14 @@ it.each([
   expect(state.runningOperations()).toEqual([])
   expect(state.volumes.get('v')!.status.discardingNode).toBeUndefined()
 })
+
+it('adds no diskless client on the source of a move that still removes snapshots', async () => {
+  const cluster = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
+  await cluster.script('volume move v --from a --to d')
+  const status = () => cluster.state.volumes.get('v')!.status
+  for (const _ of cluster.steps()) if (status().replicas.every(({ node }) => node !== 'a')) break
+  expect(status().move).toBeDefined()
+  await expect(cluster.script('volume attach v --node a')).rejects.toThrow('still being removed')
+  cluster.settle()
+  await cluster.script('volume attach v --node a')
+})

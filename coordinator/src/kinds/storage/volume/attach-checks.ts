@@ -32,8 +32,10 @@ export function withUsableReplica(
   const { discardingNode, move, replicas } = volume.status
   const own = replicas.find((replica) => replica.node === node)
   if (!own || !isDiskful(own)) refuseOldSource(draft.state, volume, node)
+  // A move that still removes snapshots would take a new client on its source for the old replica.
+  const isLeaving = own ? own.phase === 'Deleting' : move?.fromNode === node && move.toNode !== ''
+  if (isLeaving) refuseVolume(volume, `is still being removed from ${node}`)
   if (!own) return addClient(draft.state, volume, node)
-  if (own.phase === 'Deleting') refuseVolume(volume, `is still being removed from ${node}`)
   if (parkedNode(draft.state, volume) === node)
     refuseVolume(
       volume,
