@@ -14,6 +14,7 @@ import {
   type Replica,
   sourceOf,
   type Volume,
+  wasCompleted,
   wasProvisioned,
   wasTaken,
 } from '@keelson/shared/model'
@@ -126,7 +127,7 @@ export function isVolumeProvisioned({ status: { initialized, replicas } }: Volum
 function waitsForSource(state: StateView, { meta, spec }: Volume, replica: Replica): boolean {
   if (replica.phase === 'Deleting' || wasProvisioned(replica)) return false
   if (!state.runningOperation('VolumeClone', `volume/${meta.name}`)) return false
-  return state.snapshots.get(spec.sourceSnapshot)?.status.phase !== 'Ready'
+  return !wasCompleted(state.snapshots.get(spec.sourceSnapshot))
 }
 
 function desiredReplica(state: StateView, volume: Volume, replica: Replica): DesiredReplica {

@@ -86,3 +86,11 @@ export function snapshotPhase(snapshot: Snapshot): SnapshotPhase {
   const taken = replicas.every((replica) => replica.phase === 'Ready')
   return taken && (moment?.stage ?? 'Taken') === 'Taken' ? 'Ready' : 'Pending'
 }
+
+/** Whether a snapshot was completed and is not being deleted, even if a copy has failed since. */
+export function wasCompleted(snapshot: Snapshot | undefined): boolean {
+  if (!snapshot || snapshot.status.phase === 'Deleting') return false
+  const { moment, phase } = snapshot.status
+  if (phase === 'Ready') return true
+  return (moment?.stage ?? 'Taken') === 'Taken' && snapshotCopies(snapshot).every(wasTaken)
+}

@@ -1,13 +1,16 @@
 /** Helpers that write snapshot records. */
-import { isHidden, type Snapshot, snapshotPhase } from '@keelson/shared/model'
+import { isHidden, type Snapshot, snapshotPhase, wasCompleted } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 
 /** Puts a snapshot with the phase its replicas give it. */
 export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
   const { name } = snapshot.meta
   const phase = snapshotPhase(snapshot)
-  if (isHidden(name) && draft.get('snapshot', name)?.status.phase !== phase) touchCopy(draft, name)
-  draft.put('snapshot', name, { ...snapshot, status: { ...snapshot.status, phase } })
+  const before = draft.get('snapshot', name)
+  const after = { ...snapshot, status: { ...snapshot.status, phase } }
+  const hasChanged = before?.status.phase !== phase || wasCompleted(before) !== wasCompleted(after)
+  if (isHidden(name) && hasChanged) touchCopy(draft, name)
+  draft.put('snapshot', name, after)
 }
 
 /** Nodes are notified of a copy once its source data exists. */

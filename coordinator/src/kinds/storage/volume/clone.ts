@@ -13,6 +13,7 @@ import {
   type Snapshot,
   snapshotCopies,
   type Volume,
+  wasCompleted,
 } from '@keelson/shared/model'
 import {
   copyTimeMs,
@@ -182,7 +183,7 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
   waitingFor(state, volume) {
     const { image, sizeBytes, sourceSnapshot } = volume.spec
     const waits = replicaWaits(state, volume)
-    if (state.snapshots.get(sourceSnapshot)?.status.phase === 'Ready') return waits
+    if (wasCompleted(state.snapshots.get(sourceSnapshot))) return waits
     const reason = image === undefined ? 'a snapshot of the source' : `image "${image}"`
     return [{ reason, expectedMs: copyTimeMs(sizeBytes) }, ...waits]
   },

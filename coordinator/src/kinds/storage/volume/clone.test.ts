@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest'
+import { nextReport } from '../../../testing/operations/agents.ts'
+import { prepareCluster } from '../../../testing/operations/index.ts'
+
+it('finishes a clone whose snapshot failed on a node just before the node was lost', async () => {
+  const cluster = await prepareCluster({})
+  const { run, script, state } = cluster
+  await script('volume clone v --to clone')
+  const phase = (): string | undefined => [...state.snapshots.values()][0]?.status.phase
+  for (const _ of cluster.steps()) if (phase() === 'Ready') break
+  const report = nextReport(state, 'b')
+  const snapshots = report.snapshots.map((one) => ({ ...one, phase: 'Failed' as const }))
+  run('RecordObserved', 'b', { node: 'b', observed: { ...report, replicas: [], snapshots } })
+  expect(phase()).toBe('Failed')
+  await script('node offline b')
+  cluster.wait(60)
+  expect(state.runningOperations()).toEqual([])
+  expect(state.volumes.get('clone')!.status.phase).toBe('Ready')
+})
