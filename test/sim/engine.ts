@@ -23,8 +23,9 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
       for (const machine of vmsOf(world)) {
         const { name } = machine.meta
         const told = carryOn(rng, guests, isAlive, machine)
-        // The last report left this record as it was.
-        if (told && sameData(lastReports.get(machine), told)) continue
+        // The last report left this record as it was. One from another node counts once that node
+        // is online, so it is repeated.
+        if (told?.node === machine.status.node && sameData(lastReports.get(machine), told)) continue
         lastReports.set(machine, told)
         await request(world, ({ admission }) =>
           reportVirtualMachineCommand(admission, ACTOR, name, told),
