@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { RebalanceRecord } from '../../../state/index.ts'
 import { convergedReport, createPopulatedWorld, type World } from '../../../testing/index.ts'
 import { nextMoves } from './next-moves.ts'
+import { rebalanceOperation } from './operation-type.ts'
 
 const GIB = 2 ** 30
 const NOW = Date.UTC(2026, 0, 5, 9)
@@ -199,4 +200,11 @@ describe('what has become pointless is skipped', () => {
     const one = move(1, 'c', { fromNode: 'n3', toNode: 'n0', gain: 0 })
     expect(fates(world(TWO), rebalance([one]))).toEqual(['1 starts'])
   })
+})
+
+it('names the move of another volume that uses up the limit', () => {
+  const { run, state } = world(TWO)
+  run('MoveReplica', 'a', { volume: 'a', fromNode: 'n0', toNode: 'n3', toPool: '' })
+  const record = rebalance([move(1, 'b')], { limits: { ...FREE, movesPerNode: 1 } })
+  expect(rebalanceOperation.waitingFor(state, record)[0]?.reason).toContain('on volume/a')
 })

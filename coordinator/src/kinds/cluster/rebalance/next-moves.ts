@@ -7,6 +7,7 @@ import {
   formatSize,
   type Move,
   type MoveStatus,
+  type Operation,
   RACK_LABEL,
   type Volume,
 } from '@keelson/shared/model'
@@ -160,8 +161,18 @@ export function moveSubjectName({ subject }: Pick<Move, 'subject'>): string {
   return subject.slice(subject.indexOf('/') + 1)
 }
 
-/** The limits, counting what is under way already, by whomever. */
-function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: number) {
+/** The running moves that use up a node's or failure domain's limit, which this move needs. */
+export function movesAhead(
+  state: StateView,
+  { limits }: RebalanceRecord,
+  move: Move,
+): readonly Operation[] {
+  const { fullSlot, holders } = createSlots(state, limits)
+  return holders.get(fullSlot(move)?.key ?? '') ?? []
+}
+
+/** The moves per node and failure domain, counting those that others started. */
+function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
   const { movesPerDomain, movesPerNode } = limits
   const label = limits.failureDomain || RACK_LABEL
   const counts = new Map<string, number>()
@@ -176,24 +187,36 @@ function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: 
   const touched = (fromNode: string, toNode: string) => [
     ...new Map([...keysOf(fromNode), ...keysOf(toNode)].map((one) => [one.key, one])).values(),
   ]
-  const take = (fromNode: string, toNode: string) => {
-    for (const { key } of touched(fromNode, toNode)) counts.set(key, (counts.get(key) ?? 0) + 1)
+  const holders = new Map<string, readonly Operation[]>()
+  const take = (fromNode: string, toNode: string, operation?: Operation) => {
+    for (const { key } of touched(fromNode, toNode)) {
+      counts.set(key, (counts.get(key) ?? 0) + 1)
+      if (operation) holders.set(key, [...(holders.get(key) ?? []), operation])
+    }
   }
-  for (const { kind, phase, subject } of state.operations.values()) {
+  for (const operation of state.operations.values()) {
+    const { kind, phase, subject } = operation
     if (phase !== 'Running') continue
     const name = moveSubjectName({ subject })
     const move = kind === 'VolumeMove' && state.volumes.get(name)?.status.move
-    if (move) take(move.fromNode, move.toNode)
+    if (move) take(move.fromNode, move.toNode, operation)
     const vm = kind === 'VirtualMachineMove' && state.virtualMachines.get(name)?.status
-    if (vm) take(vm.node, vm.targetNode)
+    if (vm) take(vm.node, vm.targetNode, operation)
   }
+  const fullSlot = ({ fromNode, toNode }: Move) =>
+    touched(fromNode, toNode).find(({ key, most }) => (counts.get(key) ?? 0) >= most)
+  return { counts, fullSlot, holders, take }
+}
+
+/** The limits on concurrent moves and on bandwidth. */
+function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: number) {
+  const { counts, fullSlot, take } = createSlots(state, limits)
   let owing = remainingDebt(owed, limits, now).bytes
 
   return {
     /** Why a move has to wait; undefined if it may begin. */
     refuse(move: Move): string | undefined {
-      const { fromNode, toNode } = move
-      const full = touched(fromNode, toNode).find(({ key, most }) => (counts.get(key) ?? 0) >= most)
+      const full = fullSlot(move)
       if (full) return `${full.name} has ${counts.get(full.key)} of at most ${full.most} moves`
       if (!copies(move)) return undefined
       const rate = bandwidthAt(limits, now)

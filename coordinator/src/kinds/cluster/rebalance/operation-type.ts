@@ -16,6 +16,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, RebalanceRecord, StateView } from '../../../state/index.ts'
 import { describeRemaining, drainTargetName, drainTargetOf } from './drain-target.ts'
+import { movesAhead } from './next-moves.ts'
 import { countRunningMoves, putRebalance, summarizeRebalance } from './progress.ts'
 
 /** Ends the drain of "node/n1" or "pool/n1/fast", if one runs; what is under way may end. */
@@ -115,7 +116,13 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
   const children = subjects.flatMap((subject) =>
     waitsOfChild(claimsOn(state, subject)[0]?.operation),
   )
-  return [...children, { reason: 'its limits to allow the next move', expectedMs }]
+  const next = plan.moves.find((_, index) => moves[index]?.phase === 'Waiting')
+  const ahead = next && children.length === 0 ? movesAhead(state, record, next) : []
+  return [
+    ...children,
+    ...ahead.flatMap(waitsOfChild),
+    { reason: 'its limits to allow the next move', expectedMs },
+  ]
 }
 
 /** The moves deal with lost nodes themselves. The plan fails only with the node that it drains. */
