@@ -7,9 +7,9 @@ import {
   prepareCluster,
   type Scenario,
 } from '../../../testing/operations/index.ts'
-import { replicationState } from '../../../testing/replicated.ts'
+import { type ReplicationFaults, replicationState } from '../../../testing/replicated.ts'
 
-interface Report {
+interface Report extends Pick<ReplicationFaults, 'apart' | 'filling'> {
   /** The disconnected peers, one letter each. */
   readonly without?: string
   readonly quorum?: boolean
@@ -154,6 +154,20 @@ it('accepts a forced attach on the survivor of two attached nodes', async () => 
   cluster.settle()
   expect(cluster.state.runningOperations()).toHaveLength(1)
   await cluster.script('volume attach v --node b --force')
+  cluster.settle()
+  expect(cluster.state.runningOperations()).toEqual([])
+})
+
+it('keeps a lost source whose target finished syncing from a stale replica', async () => {
+  const cluster = await prepareCluster({ layout: 'three nodes' })
+  await cluster.script('volume move v --from a --to c')
+  report(cluster, 'c', { without: 'b', disk: 'Inconsistent' })
+  report(cluster, 'a', { apart: new Map([['b', 4096]]), filling: ['c', 2 ** 20] })
+  await loseA(cluster)
+  cluster.wait(60)
+  expect(cluster.state.runningOperations()[0]?.waiting?.reason).toContain('a may have writes')
+  await expect(cluster.script('volume attach v --node c')).rejects.toThrow('may be outdated')
+  await cluster.script('volume attach v --node c --force')
   cluster.settle()
   expect(cluster.state.runningOperations()).toEqual([])
 })

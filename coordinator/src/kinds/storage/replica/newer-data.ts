@@ -49,7 +49,8 @@ function reportedNewerThan(
     if (supersedesByQuorum(state, volume, own, now)) return []
     if (!isOutdatedAndDisconnected(own) && wereConnected(own, other)) return []
     const { node, replication, reportedAt = 0 } = other
-    if (replication?.disk !== 'UpToDate' || isConnected(other, own.node)) return []
+    if (replication?.disk !== 'UpToDate') return []
+    if (isConnected(other, own.node) && !wasOnlySyncSource(other, own)) return []
     // A node that does not list this peer had a different one, and tracks no out-of-sync data for
     // it.
     const isCounted = replication.peers.some((peer) => peer.node === own.node)
@@ -60,6 +61,18 @@ function reportedNewerThan(
     const much = differs > 0 ? `${formatSize(differs)} differ` : 'the amount out of sync is unknown'
     return { node, words: `${node} continued without it and was last seen at ${since}: ${much}` }
   })
+}
+
+/**
+ * Whether `source` last reported syncing `target` with writes that no other replica had. The target
+ * may then have finished its sync from a stale replica.
+ */
+function wasOnlySyncSource({ replication }: Replica, target: Replica): boolean {
+  const peers = replication?.peers ?? []
+  return (
+    !peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate') &&
+    peers.some((peer) => peer.node !== target.node && peer.outOfSyncBytes > 0)
+  )
 }
 
 /** Whether another node has everything that this one has, as far as anybody knows. */
