@@ -172,6 +172,18 @@ it('keeps a lost source whose target finished syncing from a stale replica', asy
   expect(cluster.state.runningOperations()).toEqual([])
 })
 
+it('distrusts a stale replica that has quorum only because quorum was off for a while', async () => {
+  const cluster = await attachedOnA('three nodes')
+  report(cluster, 'b', { without: 'ac', quorum: false })
+  await cluster.script('volume move v --from a --to c', 'operation cancel volume/v')
+  cluster.run('RecordObserved', 'c', { node: 'c', observed: nextReport(cluster.state, 'c') })
+  cluster.run('HealVolume', 'v', { volume: 'v', node: '' })
+  report(cluster, 'bc', { without: 'a' })
+  await loseA(cluster)
+  await cluster.script('node confirm-off a')
+  await expect(cluster.script('volume attach v --node b')).rejects.toThrow('may be outdated')
+})
+
 it('trusts two of three replicas after a power cut, although one resyncs', async () => {
   const cluster = await attachedOnA('three replicas')
   report(cluster, 'b', { without: 'ac', quorum: false, isFirst: true })

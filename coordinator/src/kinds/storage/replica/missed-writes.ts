@@ -37,7 +37,8 @@ export function holdersOfMissedWrites(volume: Volume, own: Replica): readonly Re
  * changes. `reconnected` names a node whose agent has just begun a session, before which anything
  * may have happened to it.
  */
-export function trackMissedWrites(state: StateView, volume: Volume, reconnected?: string): Volume {
+export function trackMissedWrites(state: StateView, given: Volume, reconnected?: string): Volume {
+  const volume = withInheritedQuorumDistrusted(state, given)
   const { initialized, replicas } = volume.status
   const hasHistory = replicas.some(({ quorumHistory }) => quorumHistory)
   if (!initialized || (!hasHistory && possibleWriters(state, volume).length === 0)) return volume
@@ -66,6 +67,28 @@ function possibleWriters(state: StateView, { status }: Volume): readonly string[
     .map(({ node }) => node)
     .filter((node) => node !== status.discardingNode)
     .filter((node) => !currentOffConfirmation(state.nodes.get(node)))
+}
+
+/**
+ * With quorum off, every node has it, and a tiebreaker lets it keep it once quorum is turned on.
+ * So the vote of a replica that is behind at that moment proves as little as that of an empty one.
+ */
+function withInheritedQuorumDistrusted(state: StateView, volume: Volume): Volume {
+  const { discardingNode, initialized } = volume.status
+  const before = initialized && state.volumes.get(volume.meta.name)
+  if (!before || needsQuorum(state, before) || !needsQuorum(state, volume)) return volume
+  const writers = possibleWriters(state, volume)
+  const copies = dataReplicas(volume).filter(hasSynced)
+  const trusted = copies.filter((one) => !mayHaveMissedWrites(one) && one.node !== discardingNode)
+  const isAheadOf = (other: Replica, one: Replica): boolean => {
+    if (one.quorumHistory === 'Absent') return true
+    const peer = other.replication?.peers.find(({ node }) => node === one.node)
+    return !!peer && !isLinked(peer) && (peer.outOfSyncBytes > 0 || writers.includes(other.node))
+  }
+  const behind = copies.filter(
+    (one) => !writers.includes(one.node) && trusted.some((other) => isAheadOf(other, one)),
+  )
+  return mapHistory(volume, (one) => (behind.includes(one) ? 'Unsynced' : one.quorumHistory))
 }
 
 /** While a replacement syncs, quorum cannot prove again that the lost writer has stopped. */
