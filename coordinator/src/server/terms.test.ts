@@ -11,7 +11,7 @@ import { createStamps } from '../testing/index.ts'
 import { DEFAULT_LIMITS, runInTerm, startTerms, type Terms } from './terms.ts'
 
 /** Terms on one disk; `fail` is asked before each transaction and at each opening. */
-function bench(disk: MemoryDisk = createMemoryDisk()) {
+function bench(disk: MemoryDisk = createMemoryDisk(), lost?: AbortSignal) {
   const clock = createFakeClock()
   const stamps = createStamps()
   const serving: boolean[] = []
@@ -19,7 +19,8 @@ function bench(disk: MemoryDisk = createMemoryDisk()) {
   const outdated: KeelsonError[] = []
   const faults: { commit?: KeelsonError; open?: KeelsonError; close?: KeelsonError } = {}
   let opened = 0
-  const openStore = async () => ({ store: await openDisk() })
+  const statusErrors: KeelsonError[] = []
+  const openStore = async () => ({ store: await openDisk(), ...(lost && { lost }) })
   async function openDisk(): Promise<Store> {
     if (faults.open) throw faults.open
     opened++
@@ -28,6 +29,10 @@ function bench(disk: MemoryDisk = createMemoryDisk()) {
       ...store,
       get revision() {
         return store.revision
+      },
+      async status() {
+        if (statusErrors.length > 0) throw statusErrors.shift()
+        return store.status()
       },
       async close() {
         await store.close()
@@ -64,7 +69,18 @@ function bench(disk: MemoryDisk = createMemoryDisk()) {
       failureDomainMode: 'Same',
     },
   })
-  return { clock, disk, faults, serving, lines, outdated, start, createClass, opened: () => opened }
+  return {
+    clock,
+    disk,
+    faults,
+    statusErrors,
+    serving,
+    lines,
+    outdated,
+    start,
+    createClass,
+    opened: () => opened,
+  }
 }
 
 let terms: Terms | undefined
@@ -84,6 +100,14 @@ describe('the first term', () => {
     const second = bench(first.disk)
     const again = (await second.start()).current().pipeline.state
     expect(again.cluster.get('info')).toEqual(cluster.get('info'))
+  })
+
+  it('outlasts an etcd timeout, and creates the cluster in the newest schema', async () => {
+    const { opened, start, statusErrors } = bench(undefined, new AbortController().signal)
+    statusErrors.push(new KeelsonError('DEADLINE_EXCEEDED', 'no answer in time'))
+    const { cluster } = (await start()).current().pipeline.state
+    expect(opened()).toBe(2)
+    expect(cluster.get('info')?.forms?.written).toBe(RECORD_SCHEMAS.newest)
   })
 
   it('that cannot begin is the caller’s failure, and nothing goes on behind it', async () => {

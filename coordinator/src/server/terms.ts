@@ -306,9 +306,11 @@ async function startTerm(
     }
   } catch (error) {
     await store.close()
-    // A leader that started too slowly waits to be elected again, even on the first start.
-    if (lost?.aborted) return startTerm(options, onFailure, signal)
-    throw error
+    // After a lost lease or an etcd timeout, a leader stands for election again. Exiting on the
+    // first start would add the cost of a restart to a server that is already slow.
+    if (!lost || !(lost.aborted || isCode(error, 'DEADLINE_EXCEEDED'))) throw error
+    log.warn({ err: error }, 'the term did not start in time; trying again')
+    return startTerm(options, onFailure, signal)
   }
 }
 
@@ -325,9 +327,9 @@ async function initialize(
   const actor = 'controller/start'
   const clusterId = rng.uuid()
   const authority = await createAuthority(clusterId)
-  await submit(admission.plain('InitializeCluster', actor, { clusterId, authority }))
-  if (forms.newest === 1) return
+  // If this failed between the two commits, the cluster would begin in the oldest schema.
   const { coordinators = [] } = await store.status()
+  await submit(admission.plain('InitializeCluster', actor, { clusterId, authority }))
   const written = Math.min(forms.newest, ...coordinators.map(({ recordForm }) => recordForm))
   if (written > 1)
     await submit(admission.plain('SetRecordForms', actor, { forms: { oldest: 1, written } }))
