@@ -3,16 +3,19 @@ import { execFileSync } from 'node:child_process'
 import { readFile, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { GiB } from './disks.ts'
-import type { LabHost } from './host.ts'
-import { type Lab, startLab } from './lab.ts'
+import { startLab } from './lab.ts'
+import type { LabServer, ServerLab } from './server-lab.ts'
+import { startUmlLab } from './uml.ts'
 import { GATEWAY, startWorkstation, WEB_SERVER, type Workstation } from './workstation.ts'
 
 /** The servers, before or after `cluster init`. */
 export interface FreshCluster extends AsyncDisposable {
-  readonly lab: Lab
+  readonly lab: ServerLab
   readonly workstation: Workstation
   /** The path of a Debian package with DRBD 9. */
   readonly drbdPackage: string
+  /** What `cluster init` and `node add` need in addition on these servers. */
+  readonly setupFlags: string
   /** Runs the CLI on the workstation and returns its stdout. Throws if it fails. */
   keelson(commandLine: string): Promise<string>
 }
@@ -20,8 +23,16 @@ export interface FreshCluster extends AsyncDisposable {
 /** Emulated nodes stall for many seconds, which must not start elections. */
 const SLOW_NODE = `[Manager]
 DefaultTimeoutStartSec=15min
-DefaultEnvironment=ETCD_HEARTBEAT_INTERVAL=2000 ETCD_ELECTION_TIMEOUT=20000 KEELSON_LEASE_SECONDS=60
+DefaultEnvironment=ETCD_HEARTBEAT_INTERVAL=1500 ETCD_ELECTION_TIMEOUT=10000 KEELSON_LEASE_SECONDS=30
 `
+
+/** Heartbeats come first on the only CPU. Timer slack makes the Go runtime poll less. */
+const PRIORITIES: Readonly<Record<string, string>> = {
+  'keelson-etcd.service': '[Service]\nCPUWeight=2000\nTimerSlackNSec=50ms\n',
+  'keelson-coordinator.service': '[Service]\nCPUWeight=500\n',
+  'keelson-agent.service': '[Service]\nCPUWeight=300\n',
+  'machine.slice': '[Slice]\nCPUWeight=35\n',
+}
 
 /** Loads KVM, and leaves the server one interface, eth1, for all its traffic. */
 const BOOT_UNIT = `[Unit]
@@ -31,7 +42,7 @@ Before=libvirtd.service keelson-agent.service keelson-etcd.service
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=sh -ec 'modprobe kvm_amd || modprobe kvm_intel; \\
+ExecStart=sh -ec 'modprobe kvm_amd || modprobe kvm_intel || true; \\
   until ip route del default; do sleep 1; done; \\
   ip address flush dev eth0; ip link set eth0 down; ip route add default via ${GATEWAY}'
 
@@ -44,10 +55,12 @@ function buildImage(script: string, ...args: string[]): string {
 }
 
 /** Does what an operator's Debian installer would: network, mirror, host key and root's key. */
-export async function installServer(host: LabHost, { home }: Workstation): Promise<void> {
+export async function installServer(host: LabServer, { home }: Workstation): Promise<void> {
   await host.write('/root/.ssh/authorized_keys', await readFile(join(home, '.ssh/id_ed25519.pub')))
   await host.write('/etc/systemd/system.conf.d/lab.conf', SLOW_NODE)
   await host.write('/etc/systemd/system/lab-server.service', BOOT_UNIT)
+  for (const [unit, dropIn] of Object.entries(PRIORITIES))
+    await host.write(`/etc/systemd/system/${unit}.d/lab.conf`, dropIn)
   await host.ok(`set -e
     echo 'deb [trusted=yes] http://${WEB_SERVER}/debian ./' >/etc/apt/sources.list
     echo 'nameserver ${WEB_SERVER}' >/etc/resolv.conf
@@ -62,15 +75,20 @@ export async function installServer(host: LabHost, { home }: Workstation): Promi
 }
 
 /** The fingerprint of a server's SSH host key. */
-export async function hostKeyOf(host: LabHost): Promise<string> {
+export async function hostKeyOf(host: LabServer): Promise<string> {
   return (await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]!
 }
 
-/** Needs LAB_DRBD9_KO. */
+/** Needs LAB_DRBD9_KO. With LAB_UML, the servers run User Mode Linux and have no KVM. */
 export async function startFreshCluster(name: string): Promise<FreshCluster> {
   await using stack = new AsyncDisposableStack()
+  const uml = process.env.LAB_UML
   const disks = [{ name: 'd1', sizeBytes: 4 * GiB }]
-  const lab = stack.use(await startLab({ name, image: 'fresh', memoryMiB: 2048, disks }))
+  const lab = stack.use(
+    await (uml
+      ? startUmlLab(name, uml)
+      : startLab({ name, image: 'fresh', memoryMiB: 2048, disks })),
+  )
   const workstation = stack.use(await startWorkstation(lab))
   const drbdPackage = join(workstation.home, 'drbd.deb')
   buildImage('drbd-package', drbdPackage)
@@ -82,6 +100,7 @@ export async function startFreshCluster(name: string): Promise<FreshCluster> {
     lab,
     workstation,
     drbdPackage,
+    setupFlags: uml ? '--emulation' : '',
     async keelson(commandLine) {
       const { code, output, stdout } = await workstation.run(
         `./keelson --timeout 20m ${commandLine}`,

@@ -23,16 +23,16 @@ export interface ShellOptions {
 /** How long the answer may take beyond the script's own time. */
 const GRACE_MS = 15_000
 
-/** Runs a bash script behind `port` of this machine; raises when the guest does not answer. */
+/** Runs a bash script behind a local port or socket path; raises when the guest does not answer. */
 export function runInGuest(
-  port: number,
+  port: number | string,
   script: string,
   { timeoutMs = WAIT_MS, input = '' }: ShellOptions = {},
 ): Promise<ShellResult> {
   const parts = [Buffer.from(script), Buffer.from(input as Uint8Array)] as const
   const head = `${Math.ceil(timeoutMs / 1000)} ${parts[0].length} ${parts[1].length}\n`
   return new Promise((resolve, reject) => {
-    const socket = connect(port, '127.0.0.1')
+    const socket = typeof port === 'string' ? connect(port) : connect(port, '127.0.0.1')
     const chunks: Buffer[] = []
     socket.setTimeout(timeoutMs + GRACE_MS, () => socket.destroy(new Error('the guest is silent')))
     socket.on('error', reject)

@@ -106,27 +106,9 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
       if (from === undefined) throw new Error(`port ${port} of ${name} is not open`)
       return from
     },
-    sh: (script, shellOptions) => runInGuest(ports.run, `${environment}${script}`, shellOptions),
-    async ok(script, shellOptions) {
-      const result = await host.sh(script, shellOptions)
-      if (result.exitCode === 0) return result.stdout.replace(/\n$/, '')
-      throw new Error(`${name}: ${describe(script, result)}`)
-    },
-    async waitFor(script, timeoutMs = WAIT_MS) {
-      const deadline = Date.now() + timeoutMs
-      for (;;) {
-        const result = await host.sh(script)
-        if (result.exitCode === 0) return result.stdout.replace(/\n$/, '')
-        if (Date.now() > deadline)
-          throw new Error(`${name}: after ${timeoutMs} ms still ${describe(script, result)}`)
-        await delay(250)
-      }
-    },
-    async write(path, content) {
-      const quoted = `'${path.replaceAll("'", "'\\''")}'`
-      const script = `mkdir -p "$(dirname ${quoted})" && cat >${quoted} && sync ${quoted}`
-      await host.ok(script, { input: content })
-    },
+    ...createHostShell(name, (script, shellOptions) =>
+      runInGuest(ports.run, `${environment}${script}`, shellOptions),
+    ),
     async boot() {
       if (guest) throw new Error(`${name} runs already`)
       const start = isNew ? wakeOrBoot : boot
@@ -192,6 +174,36 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
     },
     async setControlLink(up) {
       await qmp(qmpPath, 'set_link', { name: 'control', up })
+    },
+  }
+  return host
+}
+
+type HostShell = Pick<LabHost, 'sh' | 'ok' | 'waitFor' | 'write' | 'setClockAhead'>
+
+/** The methods of a host that only run scripts. */
+export function createHostShell(name: string, sh: LabHost['sh']): HostShell {
+  const host: HostShell = {
+    sh,
+    async ok(script, shellOptions) {
+      const result = await host.sh(script, shellOptions)
+      if (result.exitCode === 0) return result.stdout.replace(/\n$/, '')
+      throw new Error(`${name}: ${describe(script, result)}`)
+    },
+    async waitFor(script, timeoutMs = WAIT_MS) {
+      const deadline = Date.now() + timeoutMs
+      for (;;) {
+        const result = await host.sh(script)
+        if (result.exitCode === 0) return result.stdout.replace(/\n$/, '')
+        if (Date.now() > deadline)
+          throw new Error(`${name}: after ${timeoutMs} ms still ${describe(script, result)}`)
+        await delay(250)
+      }
+    },
+    async write(path, content) {
+      const quoted = `'${path.replaceAll("'", "'\\''")}'`
+      const script = `mkdir -p "$(dirname ${quoted})" && cat >${quoted} && sync ${quoted}`
+      await host.ok(script, { input: content })
     },
     async setClockAhead(ms) {
       await host.ok(`date -s @${(Date.now() + ms) / 1000}`)

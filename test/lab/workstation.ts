@@ -6,7 +6,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import type { Lab } from './lab.ts'
+import type { ServerLab } from './server-lab.ts'
 
 /** The workstation's address on the nodes' network. */
 export const GATEWAY = '10.77.0.254'
@@ -39,21 +39,24 @@ export interface Workstation extends Disposable {
 
 const PROJECT = resolve(import.meta.dirname, '../..')
 
-/** A QEMU without a machine connects the tap device to the switch. */
 const NETWORK = `
   mount --bind hosts /etc/hosts
   mount --bind passwd /etc/passwd
   ip link set lo up && ip address add ${WEB_SERVER}/32 dev lo
-  ip tuntap add lan mode tap && ip address add ${GATEWAY}/24 dev lan && ip link set lan up
+  ip link show lan >/dev/null 2>&1 || ip tuntap add lan mode tap
+  ip address add ${GATEWAY}/24 dev lan && ip link set lan up
   setpriv --pdeathsig KILL busybox httpd -f -p 80 -h www &
-  echo ready
+  echo ready`
+
+/** A QEMU without a machine connects the tap device to the switch. */
+const TO_SWITCH = `
   exec qemu-system-x86_64 -machine none -nodefaults -display none \
     -netdev tap,id=tap,ifname=lan,script=no,downscript=no,vnet_hdr=off \
     -netdev stream,id=switch,server=off,addr.type=unix,addr.path=../switch \
     -netdev hubport,id=a,hubid=0,netdev=tap -netdev hubport,id=b,hubid=0,netdev=switch 2>hub.log`
 
 /** Starts a workstation that knows the nodes by name. */
-export async function startWorkstation(lab: Lab): Promise<Workstation> {
+export async function startWorkstation(lab: ServerLab): Promise<Workstation> {
   const home = join(lab.directory, 'home')
   for (const name of ['.ssh', 'www']) mkdirSync(join(home, name), { recursive: true })
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(home, '.ssh/id_ed25519')])
@@ -63,11 +66,13 @@ export async function startWorkstation(lab: Lab): Promise<Workstation> {
   )
   // ssh takes the home directory from here, not from HOME.
   writeFileSync(join(home, 'passwd'), `root:x:0:0::${home}:/bin/sh\n`)
-  const network = spawn(
-    'setpriv',
-    ['--pdeathsig', 'KILL', 'unshare', '--net', '--mount', 'sh', '-ec', NETWORK],
-    { cwd: home, stdio: ['ignore', 'pipe', 'inherit'] },
-  )
+  const inNetwork = lab.namespace
+    ? ['nsenter', `--net=${lab.namespace}`, 'unshare', '--mount', 'sh', '-ec', `${NETWORK}; wait`]
+    : ['unshare', '--net', '--mount', 'sh', '-ec', NETWORK + TO_SWITCH]
+  const network = spawn('setpriv', ['--pdeathsig', 'KILL', ...inNetwork], {
+    cwd: home,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
   await Promise.race([once(network.stdout, 'data'), once(network, 'exit')])
   if (network.exitCode !== null) throw new Error('the workstation did not start')
   const enter = [`--target=${network.pid}`, '--net', '--mount', `--wdns=${PROJECT}`]

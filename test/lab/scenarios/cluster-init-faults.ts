@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type FreshCluster, hostKeyOf, installServer } from '../fresh-cluster.ts'
-import type { LabHost } from '../index.ts'
+import type { LabServer } from '../server-lab.ts'
 
 /** Writes numbered sectors in the guest `web`, and reconnects when the guest moves or restarts. */
 export interface GuestWriter extends AsyncDisposable {
@@ -58,6 +58,14 @@ export function startWriter({ keelson, workstation }: FreshCluster): GuestWriter
   }
 }
 
+/** Waits until a server sees all three replicas of the guest's disk in this DRBD state. */
+export function untilAllReplicas(host: LabServer, state: string): Promise<void> {
+  return until(`${state} on all replicas`, async () => {
+    const { stdout } = await host.sh('drbdsetup status web-root')
+    return stdout.split(/\s/).filter((word) => word.endsWith(state)).length === 3
+  })
+}
+
 async function nodeOfVm({ keelson }: FreshCluster): Promise<string> {
   return JSON.parse(await keelson('vm show web -o json')).virtualMachine.status.node
 }
@@ -71,7 +79,7 @@ export function untilRedundant({ workstation }: FreshCluster): Promise<void> {
 }
 
 /** Reboots a node in maintenance mode. The guest must not restart. */
-export async function rebootInMaintenance(cluster: FreshCluster, host: LabHost): Promise<void> {
+export async function rebootInMaintenance(cluster: FreshCluster, host: LabServer): Promise<void> {
   const { keelson } = cluster
   const guestBoot = (): Promise<string> =>
     keelson('vm ssh web -- cat /proc/sys/kernel/random/boot_id')
@@ -80,8 +88,9 @@ export async function rebootInMaintenance(cluster: FreshCluster, host: LabHost):
   await host.ok('systemd-run --on-active=1 --timer-property=AccuracySec=1s systemctl reboot')
   await until('the shutdown', () => host.pid === undefined)
   await host.boot()
-  await host.waitFor('test "$(drbdsetup status web-root | grep -c disk:UpToDate)" = 3')
-  await keelson(`node restore ${host.name}`)
+  await untilAllReplicas(host, 'disk:UpToDate')
+  // A migration back would end the SSH connections of the next checks.
+  await keelson(`node restore ${host.name} --leave-vms`)
   await untilRedundant(cluster)
   assert.equal(await guestBoot(), before)
 }
@@ -90,7 +99,7 @@ export async function rebootInMaintenance(cluster: FreshCluster, host: LabHost):
 export async function cutLeaderWithVm(
   cluster: FreshCluster,
   writer: GuestWriter,
-): Promise<LabHost> {
+): Promise<LabServer> {
   const { keelson, lab } = cluster
   const { leader } = JSON.parse(await keelson('cluster status -o json')).status
   const host = lab.hosts.find(({ address }) => leader === `${address}:7443`)!
@@ -102,17 +111,17 @@ export async function cutLeaderWithVm(
 
 /** Gives a server a new system disk, and expects its node to keep the replicas on its data disk. */
 export async function reinstallNode(
-  { drbdPackage, keelson, workstation }: FreshCluster,
-  host: LabHost,
+  { drbdPackage, keelson, setupFlags, workstation }: FreshCluster,
+  host: LabServer,
 ): Promise<void> {
   const groupId = `blkid -p -o value -s UUID ${host.disk('d1')}`
   await host.reinstall()
   await installServer(host, workstation)
   const before = await host.ok(groupId)
   await keelson(
-    `node add ssh://${host.name} --reinstalled --host-key ${await hostKeyOf(host)} --drbd-package ${drbdPackage} --yes`,
+    `node add ssh://${host.name} --reinstalled --host-key ${await hostKeyOf(host)} --drbd-package ${drbdPackage} ${setupFlags} --yes`,
   )
-  await host.waitFor('test "$(drbdsetup status web-root | grep -c disk:UpToDate)" = 3')
+  await untilAllReplicas(host, 'disk:UpToDate')
   assert.equal(await host.ok(groupId), before)
 }
 

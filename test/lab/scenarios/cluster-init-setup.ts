@@ -64,10 +64,12 @@ export async function checkPreflight(cluster: FreshCluster): Promise<void> {
 export async function initCluster({
   drbdPackage,
   keelson,
+  setupFlags,
   workstation,
 }: FreshCluster): Promise<void> {
+  const command = `${tutorialCommand('cluster init')} ${setupFlags}`
   let tuning: Promise<string> | undefined
-  const { code, output } = await workstation.run(tutorialCommand('cluster init'), {
+  const { code, output } = await workstation.run(command, {
     answers: { 'Trust these': 'y', 'DRBD source': drbdPackage, 'Apply this plan': 'y' },
     killWhen(text) {
       // Emulated nodes miss heartbeats.

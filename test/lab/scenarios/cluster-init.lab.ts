@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { type FreshCluster, startFreshCluster } from '../fresh-cluster.ts'
-import type { LabHost } from '../index.ts'
+import type { LabServer } from '../server-lab.ts'
 import {
   cutAllPower,
   cutLeaderWithVm,
@@ -49,7 +49,7 @@ describe('the tutorial', SLOW, () => {
 
 describe('no acknowledged write is lost in', SLOW, () => {
   let writer: GuestWriter
-  let failed: LabHost
+  let failed: LabServer
 
   beforeAll(async () => {
     writer = startWriter(cluster)

@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FreshCluster } from '../fresh-cluster.ts'
-import type { LabHost } from '../index.ts'
+import type { LabServer } from '../server-lab.ts'
+import { untilAllReplicas } from './cluster-init-faults.ts'
 
 function guestBootId({ keelson }: FreshCluster): Promise<string> {
   return keelson('vm ssh web -- cat /proc/sys/kernel/random/boot_id')
 }
 
 /** Destroys a server's etcd data and replaces its member. The guest must not restart. */
-export async function replaceCoordinator(cluster: FreshCluster, host: LabHost): Promise<void> {
+export async function replaceCoordinator(cluster: FreshCluster, host: LabServer): Promise<void> {
   const before = await guestBootId(cluster)
   await host.ok('systemctl stop keelson-etcd; rm -rf /var/lib/keelson-etcd/member')
   await cluster.keelson(`cluster coordinator replace ${host.name} ssh://${host.name} --yes`)
@@ -29,8 +30,7 @@ export async function shutDownAndStart({ keelson, lab }: FreshCluster): Promise<
   await keelson('cluster shutdown --yes')
   while (lab.hosts.some((host) => host.pid !== undefined)) await delay(5_000)
   for (const host of lab.hosts.toReversed()) await host.boot()
-  for (const host of lab.hosts)
-    await host.waitFor('test "$(drbdsetup status web-root | grep -c role:Secondary)" = 3')
+  for (const host of lab.hosts) await untilAllReplicas(host, 'role:Secondary')
   assert.equal(await countGuests(), 0)
   await keelson('cluster start')
   assert.equal(await countGuests(), 1)
