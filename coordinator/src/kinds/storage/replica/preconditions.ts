@@ -46,6 +46,8 @@ export function describeReplicaPhases(replicas: readonly Replica[]): string {
  * DRBD grows a volume only after the offline replica that this one replaces has been removed.
  */
 export function isComplete({ spec, status }: Volume, replica: Replica): boolean {
-  const sizeBytes = status.actualSizeBytes || spec.sizeBytes
+  // The volume has no size while a replica, such as the offline one, has never reported any.
+  const largest = Math.max(...status.replicas.map((one) => one.sizeBytes))
+  const sizeBytes = status.actualSizeBytes || largest || spec.sizeBytes
   return replica.phase === 'Ready' && (!isDiskful(replica) || replica.sizeBytes >= sizeBytes)
 }
