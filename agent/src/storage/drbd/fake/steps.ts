@@ -162,6 +162,7 @@ function configure(place: FakeResourceContext): boolean {
   }
   member.config = config
   forgetPeers(member)
+  if (fabric.profile.kind !== 'Full') partFromFormerPeer(place, member)
   settleReplicaGroup(fabric, group)
   const { peers, twoPrimariesUntil = 0 } = config.replication
   remember({
@@ -185,6 +186,18 @@ function forgetPeers(member: Member): void {
     if (data && !nodes.has(node)) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
   for (const known of [data?.seen, data?.outdated, member.missed, member.standAlone])
     for (const node of [...(known ?? [])]) if (!nodes.has(node)) known?.delete(node)
+}
+
+/** The driver starts a data generation when the one peer of 8.4 changes, for a full resync. */
+function partFromFormerPeer({ fabric, situation }: FakeResourceContext, member: Member): void {
+  const { peers } = member.config.replication
+  const data = attachedMetadataOf(member)
+  const hasParted = situation.record?.peers.some((old) =>
+    peers.every(({ node }) => node !== old.node),
+  )
+  if (!hasParted || data?.state !== 'UpToDate') return
+  beginGeneration(data, `${nodeOf(member)} at ${fabric.clock.now()}`)
+  for (const { node } of peers) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
 }
 
 function setPrimary(place: FakeResourceContext, primary: boolean): boolean {

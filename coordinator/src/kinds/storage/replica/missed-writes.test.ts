@@ -203,3 +203,16 @@ it('names the way out if a move on DRBD 8.4 has disconnected the only survivor',
   await cluster.script('volume attach v --node b --force')
   expect(heal(cluster)).toBeDefined()
 })
+
+it('resyncs the disconnected source of a move on DRBD 8.4 when the writer is deleted', async () => {
+  const cluster = await prepareCluster({
+    layout: 'DRBD 8.4',
+    prepare: ['volume attach v --node a'],
+  })
+  await cluster.script('volume move v --from b --to d')
+  await loseA(cluster)
+  report(cluster, 'd', { without: 'a' })
+  cluster.run('LoseNode', 'a', { node: 'a', acceptDataLoss: true })
+  cluster.run('ForgetNode', 'a', { node: 'a' })
+  expect(cluster.state.volumes.get('v')!.status.discardingNode).toBe('b')
+})

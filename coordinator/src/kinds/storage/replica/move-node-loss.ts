@@ -17,7 +17,7 @@ import {
   withoutMove,
   withSourceOutdated,
 } from './move-ends.ts'
-import { isComplete } from './preconditions.ts'
+import { hasSynced, isComplete } from './preconditions.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { areCopiesSettled } from './snapshot-copies.ts'
 import { findReplica } from './volume-record.ts'
@@ -32,8 +32,12 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
   if (!movesByReplication(volume))
     return { action: 'fail', record: undoMove(draft, volume), message }
   if (cause === 'deleted') {
-    if (node !== fromNode && node !== toNode) return { action: 'continue', record: volume }
-    return { action: 'fail', record: withoutMove(draft, volume), message }
+    if (node === fromNode || node === toNode)
+      return { action: 'fail', record: withoutMove(draft, volume), message }
+    // On DRBD 8.4 the source rejoins now, and lacks the writes that a synced target has.
+    const isBehind = hasSynced(findSourceAndTarget(volume).target)
+    const record = isBehind ? withSourceOutdated(draft.state, volume, volume) : volume
+    return { action: 'continue', record }
   }
   // `replaceOfflineSource` finishes the move as soon as that is safe.
   if (node === fromNode) return { action: 'wait' }
