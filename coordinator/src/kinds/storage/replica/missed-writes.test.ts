@@ -15,15 +15,21 @@ interface Report extends Pick<ReplicationFaults, 'apart' | 'filling'> {
   readonly quorum?: boolean
   readonly disk?: string
   readonly isFirst?: boolean
+  /** The peer that is seen as Primary. */
+  readonly primary?: string
 }
 
 /** Each of the nodes, one letter each, reports on the volume `v`. */
 function report({ run, state }: ModelCluster, nodes: string, given: Report = {}): void {
-  const { isFirst = false, without = '', ...faults } = given
+  const { isFirst = false, primary, without = '', ...faults } = given
   for (const node of nodes) {
     const apart = new Map([...without].map((peer) => [peer, 0]))
     const desired = deriveDesiredState(state, node).replicas[0]!
-    const replication = replicationState(desired, { quorum: true, apart, ...faults })!
+    const seen = replicationState(desired, { quorum: true, apart, ...faults })!
+    const peers = seen.peers.map((one) =>
+      one.node === primary ? { ...one, role: 'Primary' } : one,
+    )
+    const replication = { ...seen, peers }
     const observed = nextReport(state, node)
     const replicas = [{ ...observed.replicas[0]!, replication }]
     run('RecordObserved', node, { node, observed: { ...observed, replicas, full: isFirst } })
@@ -215,4 +221,12 @@ it('resyncs the disconnected source of a move on DRBD 8.4 when the writer is del
   cluster.run('LoseNode', 'a', { node: 'a', acceptDataLoss: true })
   cluster.run('ForgetNode', 'a', { node: 'a' })
   expect(cluster.state.volumes.get('v')!.status.discardingNode).toBe('b')
+})
+
+it('does not heal from a rebooted replica that reaches only a diskless primary', async () => {
+  const cluster = await prepareCluster({ prepare: ['volume attach v --node c'] })
+  report(cluster, 'a', { without: 'b', primary: 'c' })
+  report(cluster, 'b', { without: 'a', primary: 'c', quorum: false, isFirst: true })
+  await loseA(cluster)
+  expect(heal(cluster)).toBeUndefined()
 })

@@ -140,9 +140,14 @@ function withSuspectsMarked(state: StateView, volume: Volume, reconnected?: stri
 /** DRBD compares data generations when it connects, so a connection to a current peer is proof. */
 function isProvenCurrent(state: StateView, volume: Volume, own: Replica): boolean {
   if (!isReporting(state, own) || own.replication?.disk !== 'UpToDate') return false
-  if (holdersOfMissedWrites(volume, own).length === 0) return true
-  if (possibleWriters(state, volume).some((node) => linkTo(own, node)?.role === 'Primary'))
-    return true
+  const holders = holdersOfMissedWrites(volume, own)
+  if (holders.length === 0) return true
+  // A primary without data of its own may have written to a holder alone.
+  const wasLeftBehind =
+    own.replication.quorum === false || holders.some((holder) => !linkTo(holder, own.node))
+  const vouches = (peer: PeerState | undefined): boolean =>
+    peer?.role === 'Primary' && (peer.disk === 'UpToDate' || !wasLeftBehind)
+  if (possibleWriters(state, volume).some((node) => vouches(linkTo(own, node)))) return true
   const copies = dataReplicas(volume)
   const peers = copies.filter(({ node }) => linkTo(own, node))
   const confirms = (peer: Replica): boolean =>
