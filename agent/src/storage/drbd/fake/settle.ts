@@ -159,6 +159,9 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
   link.timer?.cancel()
   link.verify?.cancel()
   group.links.delete(link)
+  // A target that loses its sync source continues from another peer.
+  for (const other of link.sync ? activeLinks(group, link.sync.target) : [])
+    if (!other.sync) runSyncHandshake(group, other, false)
   for (const write of group.writes)
     for (const end of link.ends) if (write.primary === end) write.waiting.delete(peerOf(link, end))
   for (const end of link.ends) {
