@@ -17,3 +17,13 @@ it('finishes a clone whose snapshot failed on a node just before the node was lo
   expect(state.runningOperations()).toEqual([])
   expect(state.volumes.get('clone')!.status.phase).toBe('Ready')
 })
+
+it('names the offline node that the snapshot of its source waits for', async () => {
+  // With a free node, healing would interrupt the snapshot.
+  const prepare = ['replica add v --node c']
+  const { run, script, state, wait } = await prepareCluster({ layout: 'three nodes', prepare })
+  run('UpdateReplicationSettings', '', { settings: { healAfterMs: 60_000 } })
+  await script('volume clone v --to clone', 'node offline b')
+  wait(2)
+  expect(state.runningOperation('VolumeClone', 'volume/clone')?.waiting?.node).toBe('b')
+})

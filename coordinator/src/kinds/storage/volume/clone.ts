@@ -23,6 +23,7 @@ import {
   recordProgress,
   type StepResult,
   startOperation,
+  waitsOfChild,
 } from '../../../operations/index.ts'
 import { demandOfVolume, placeTiebreaker } from '../../../placement/index.ts'
 import { createDraft, type Draft, poolId, type StateView } from '../../../state/index.ts'
@@ -185,7 +186,8 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
     const waits = replicaWaits(state, volume)
     if (wasCompleted(state.snapshots.get(sourceSnapshot))) return waits
     const reason = image === undefined ? 'a snapshot of the source' : `image "${image}"`
-    return [{ reason, expectedMs: copyTimeMs(sizeBytes) }, ...waits]
+    const taking = state.runningOperation('SnapshotCreate', `snapshot/${sourceSnapshot}`)
+    return [{ reason, expectedMs: copyTimeMs(sizeBytes) }, ...waits, ...waitsOfChild(taking)]
   },
   onNodeLost: { Copying: continueWithoutNode },
 }
@@ -246,7 +248,9 @@ function continueWithoutNode(
       ? { action: 'continue', record: volume }
       : { action: 'fail', record: volume, message }
   }
-  const lost = findReplica(volume, node)!
+  const lost = findReplica(volume, node)
+  // Only the source's snapshot needs the node, and that operation has its own timeout.
+  if (!lost || lost.phase === 'Deleting') return { action: 'wait' }
   const wait = waitToRetire(draft.state, volume, lost)
   return wait
     ? { action: 'wait', wait }
