@@ -5,6 +5,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { PassThrough } from 'node:stream'
+import type { NamedHost } from '../control-plane/index.ts'
 import { controlPortsOf, NODE_PORTS, type Report } from './checks.ts'
 import type { Server } from './connect.ts'
 import { linkWith, type Planned } from './plan-server.ts'
@@ -58,9 +59,6 @@ function endpointsOf({ facts, plan }: Planned): string[] {
   ]
 }
 
-/** A server from which ports are tested. */
-type Source = Pick<Server, 'host' | 'name'>
-
 /**
  * Tests the ports between all pairs of servers and from the cluster's existing `nodes`, and the API
  * port from this workstation.
@@ -68,7 +66,7 @@ type Source = Pick<Server, 'host' | 'name'>
 export async function checkConnectivity(
   planned: readonly Planned<Server>[],
   report: Report,
-  nodes: readonly Source[] = [],
+  nodes: readonly NamedHost[] = [],
 ): Promise<void> {
   const servers = planned.filter(({ plan }) => plan.address && plan.replicationAddress)
   const targets = servers.filter((server) => endpointsOf(server).length > 0)
@@ -105,7 +103,7 @@ function mtuOf(server: Planned): number {
 }
 
 async function probe(
-  source: Source,
+  source: NamedHost,
   targets: readonly Planned[],
   mtuBytes: number,
   report: Report,

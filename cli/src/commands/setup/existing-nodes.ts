@@ -1,15 +1,13 @@
 /** Logs in to a cluster's nodes, which test the ports of new servers and keep VMs from them. */
 import { type Node, NodePhase } from '@keelson/shared/api'
 import { errorChain } from '@keelson/shared/errors'
+import type { NamedHost } from '../../control-plane/index.ts'
 import { cidrContains } from '../../resource/index.ts'
-import { type Planned, protectSubnets, type Server } from '../../setup/index.ts'
+import { type Planned, protectSubnets } from '../../setup/index.ts'
 import { readKnownHosts } from '../../ssh/index.ts'
 import type { Session } from '../../verb/index.ts'
 import type { Logins } from '../cluster/lifecycle/index.ts'
 import { subnetsOf } from './networks.ts'
-
-/** A node with an open connection. */
-export type OpenNode = Pick<Server, 'host' | 'name'>
 
 /** A cluster's nodes. */
 export interface ExistingNodes {
@@ -29,9 +27,9 @@ export async function openExistingNodes(
   logins: Logins,
   { natNodes, nodes }: ExistingNodes,
   servers: readonly Planned[],
-): Promise<OpenNode[]> {
+): Promise<NamedHost[]> {
   const known = await readKnownHosts(terminal)
-  const opened: OpenNode[] = []
+  const opened: NamedHost[] = []
   for (const node of nodes) {
     const name = node.meta?.name ?? ''
     if (servers.some((server) => server.name === name)) continue
@@ -59,7 +57,7 @@ function sharesSubnet(server: Planned, { status }: Node): boolean {
 /** Adds the servers' subnets to the NAT rules of the nodes that have any. */
 export async function extendNatRules(
   { progress, terminal }: Session,
-  nodes: readonly OpenNode[],
+  nodes: readonly NamedHost[],
   servers: readonly Planned[],
 ): Promise<void> {
   const subnets = [...new Set(servers.flatMap(subnetsOf))]
