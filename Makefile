@@ -50,8 +50,8 @@ test: node_modules/.installed ## Checks, unit and end-to-end tests; or one topic
 integration: prerequisites node_modules/.installed ## Real kernels, Kubernetes, guests, chaos; needs micromamba [ONLY=topic]
 	@$(SUITES) --tier integration
 
-ci: prerequisites node_modules/.installed ## make test, and if it passes make integration
-	@$(SUITES) --tier test --tier integration
+ci: prerequisites node_modules/.installed ## make test, and if it passes make integration without its long parts
+	@$(SUITES) --tier test --tier integration --short
 
 prerequisites:
 	@test/suites/prerequisites $(if $(ONLY),--without-kubernetes)

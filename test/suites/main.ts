@@ -1,6 +1,6 @@
 /**
- * `main.ts [--tier NAME]... [--only WORD]` runs the parts of test tiers, as many at once as there
- * are CPUs. Its last line is "N passed, N failed, N skipped".
+ * `main.ts [--tier NAME]... [--only WORD] [--short]` runs the parts of test tiers, as many at once
+ * as there are CPUs. Its last line is "N passed, N failed, N skipped".
  */
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -21,6 +21,7 @@ const MEMORY_BYTES = 3 * 1024 ** 3
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
+    short: { type: 'boolean' },
     tier: { type: 'string', multiple: true, default: [...TIERS] },
   },
 })
@@ -30,7 +31,8 @@ process.once('exit', () => rmSync(reports, { recursive: true, force: true }))
 try {
   const inTiers = PARTS.filter(({ tier }) => values.tier.includes(tier))
   if (inTiers.length === 0) throw new Error(`--tier must be one of ${TIERS.join(', ')}`)
-  const parts = selectParts(inTiers, values.only)
+  const eligible = values.short ? inTiers.filter(({ isLong }) => !isLong) : inTiers
+  const parts = selectParts(eligible, values.only)
   checkPrerequisites(parts)
   const outcomes = await runTiers(parts, { run: runTier, print })
   process.stdout.write(`\n${summarize(outcomes, Date.now() - startedAt)}\n`)

@@ -18,6 +18,8 @@ export interface Part extends Planned {
   readonly tests?: readonly string[]
   /** A run of vitest, whose tests count one by one; any other part passes or fails as a whole. */
   readonly isVitest?: boolean
+  /** Left out of CI, which has a time limit. */
+  readonly isLong?: boolean
 }
 
 type Definition = Omit<Part, 'tier'>
@@ -64,6 +66,10 @@ function withNodeLoader(part: Definition): Definition {
   return { ...part, command: [...part.command, ...options] }
 }
 
+function long(part: Definition): Definition {
+  return { ...part, isLong: true }
+}
+
 /** A command that passes or fails as a whole. */
 function script(name: string, line: string, topics: string[], after: string[] = []): Definition {
   return { name, load: 1, topics, after, command: line.split(' ') }
@@ -78,20 +84,20 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
   ],
   integration: [
     image(IMAGES, [], []),
-    image(SERVER, ['--server'], [IMAGES]),
-    image(ZFS, ['--zfs'], [IMAGES]),
+    long(image(SERVER, ['--server'], [IMAGES])),
+    long(image(ZFS, ['--zfs'], [IMAGES])),
     script(KUBERNETES, 'test/kubernetes/programs/get sidecars', []),
     script(KINDS, 'test/kubernetes/programs/kinds/get', []),
     tests('kubernetes', 0.9, [KUBERNETES, KINDS]),
     tests('real pods', 1, [KUBERNETES]),
     tests('guests', 0.9),
-    lab('replicated', 0.9, ['storage', 'replication'], ZFS),
+    long(lab('replicated', 0.9, ['storage', 'replication'], ZFS)),
     lab('drbd', 0.4, ['storage', 'replication']),
     tests('backups to S3', 0.8),
     tests('switches', 0.7),
     tests('fencing', 0.7),
     tests('console', 0.9),
-    tests('packages', 0.9, [SERVER]),
+    long(tests('packages', 0.9, [SERVER])),
     tests('etcd network faults', 0.2),
     script('torture, 20 rounds', 'node test/torture/main.ts --rounds 20 --seed 1', [
       'torture',

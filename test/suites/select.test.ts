@@ -22,6 +22,12 @@ it('takes nothing but tests for a room without suites, and all tests of a named 
   expect(selectParts(PARTS, 'units')).toEqual([PARTS.find(({ name }) => name === 'units')])
 })
 
+it('has no part in CI that depends on a long one', () => {
+  const short = PARTS.filter(({ isLong }) => !isLong)
+  const dependencies = short.flatMap(({ after = [] }) => after)
+  expect(short.map(({ name }) => name)).toEqual(expect.arrayContaining(dependencies))
+})
+
 it('names the topics when nothing belongs to the word', () => {
   expect(() => selectParts(PARTS, 'storrage')).toThrow(/"storrage".* storage/)
 })

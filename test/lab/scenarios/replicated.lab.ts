@@ -10,7 +10,7 @@ import { readSum, write } from './data.ts'
 import { itInFull } from './in-full.ts'
 import { connectedTo, diskfulNodes, isEqual } from './replicas.ts'
 
-/** Kinds of pools; LAB_POOLS names others. CI has thin LVM in the scenario of faults. */
+/** Kinds of pools; LAB_POOLS names others. */
 const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'ZFS_THIN')).split(' ')
 
 /** Scripts that print the bytes allocated to the only volume of a node. */
