@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { installTools } from '../suites/packages.ts'
@@ -81,10 +81,21 @@ export async function startUmlLab(name: string, parts: string): Promise<ServerLa
   }
 }
 
+/** A kernel and its processes wake each other at every system call, which is faster on one CPU. */
+function cpuOf(id: number): number {
+  const [, mask = ''] = /Cpus_allowed:\s*(\S+)/.exec(readFileSync('/proc/self/status', 'utf8'))!
+  const bits = [...BigInt(`0x${mask.replaceAll(',', '')}`).toString(2)].reverse()
+  const allowed = bits.flatMap((bit, cpu) => (bit === '1' ? cpu : []))
+  return allowed[id - 1] ?? allowed.at(-1)!
+}
+
 function createServer(site: Site, id: number): LabServer & AsyncDisposable {
   const name = `n${id}`
   const cwd = join(site.directory, name)
   const command = [
+    'taskset',
+    '--cpu-list',
+    String(cpuOf(id)),
     // The kernel must not be process 1, which ignores its own fatal signals.
     'nsenter',
     `--net=${site.namespace}`,

@@ -64,6 +64,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['faketime', 'faketime', ['test/chaos']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],
   ['socat', 'socat', ['test/lab/uml']],
+  ['gcc', 'gcc', ['test/lab/uml']],
   ['mksquashfs', 'squashfs-tools', ['test/lab/uml']],
   ['ovs-vswitchd', 'openvswitch-switch', SWITCHES],
   ['ovn-northd', 'ovn-central', OVN],
