@@ -1,62 +1,8 @@
-/** The faults of the `cluster-init` scenario, and the guest's writes that must survive them. */
+/** The faults of the `cluster-init` scenario. */
 import assert from 'node:assert/strict'
-import { setTimeout as delay } from 'node:timers/promises'
 import { type FreshCluster, hostKeyOf, installServer } from '../fresh-cluster.ts'
 import type { LabServer } from '../server-lab.ts'
-
-/** Writes numbered sectors in the guest `web`, and reconnects when the guest moves or restarts. */
-export interface GuestWriter extends AsyncDisposable {
-  /** Waits for new writes, then reads back every write that the guest has acknowledged. */
-  verify(): Promise<void>
-}
-
-/** The first sector after the guest's image. */
-const FIRST_SECTOR = 65_536
-const PATIENCE_MS = 1_800_000
-
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + PATIENCE_MS
-  while (!(await holds())) {
-    assert.ok(Date.now() < deadline, `gave up waiting for ${what}`)
-    await delay(10_000)
-  }
-}
-
-/** Starts writing. */
-export function startWriter({ keelson, workstation }: FreshCluster): GuestWriter {
-  let acknowledged = 0
-  let isStopped = false
-  async function write(): Promise<void> {
-    while (!isStopped) {
-      const script = `set -e; for n in $(seq ${acknowledged + 1} ${acknowledged + 40}); do
-        echo $n | dd of=/dev/vda seek=$((${FIRST_SECTOR} + n)) conv=sync,fsync status=none
-        echo synced $n; sleep 5; done`
-      await workstation.run(`timeout 300 ./keelson vm ssh web -- '${script}'`, {
-        killWhen(output) {
-          for (const [, number] of output.matchAll(/synced (\d+)\n/g)) acknowledged = Number(number)
-          return isStopped
-        },
-      })
-      await delay(5_000)
-    }
-  }
-  const writing = write()
-  return {
-    async verify() {
-      const count = acknowledged + 2
-      await until('new writes', () => acknowledged >= count)
-      const sectors = await keelson(
-        `vm ssh web -- 'dd if=/dev/vda iflag=direct skip=${FIRST_SECTOR + 1} count=${count}'`,
-      )
-      const expected = Array.from({ length: count }, (_, index) => `${index + 1}\n`)
-      assert.equal(sectors.replaceAll('\0', ''), expected.join(''))
-    },
-    [Symbol.asyncDispose]() {
-      isStopped = true
-      return writing
-    },
-  }
-}
+import { type GuestWriter, until } from './cluster-init-writer.ts'
 
 /** Waits until a server sees all three replicas of the guest's disk in this DRBD state. */
 export function untilAllReplicas(host: LabServer, state: string): Promise<void> {
@@ -64,6 +10,10 @@ export function untilAllReplicas(host: LabServer, state: string): Promise<void> 
     const { stdout } = await host.sh('drbdsetup status web-root')
     return stdout.split(/\s/).filter((word) => word.endsWith(state)).length === 3
   })
+}
+
+async function leaderOf({ keelson }: FreshCluster): Promise<string> {
+  return JSON.parse(await keelson('cluster status -o json')).status.leader
 }
 
 async function nodeOfVm({ keelson }: FreshCluster): Promise<string> {
@@ -78,21 +28,17 @@ export function untilRedundant({ workstation }: FreshCluster): Promise<void> {
   })
 }
 
-/** Reboots a node in maintenance mode. The guest must not restart. */
+/** Reboots a node in maintenance mode. */
 export async function rebootInMaintenance(cluster: FreshCluster, host: LabServer): Promise<void> {
   const { keelson } = cluster
-  const guestBoot = (): Promise<string> =>
-    keelson('vm ssh web -- cat /proc/sys/kernel/random/boot_id')
-  const before = await guestBoot()
   await keelson(`node drain ${host.name} --keep-replicas`)
-  await host.ok('systemd-run --on-active=1 --timer-property=AccuracySec=1s systemctl reboot')
-  await until('the shutdown', () => host.pid === undefined)
-  await host.boot()
+  await Promise.all([
+    keelson(`node reboot ${host.name}`),
+    until('the shutdown', () => host.pid === undefined, 500).then(() => host.boot()),
+  ])
   await untilAllReplicas(host, 'disk:UpToDate')
-  // A migration back would end the SSH connections of the next checks.
   await keelson(`node restore ${host.name} --leave-vms`)
   await untilRedundant(cluster)
-  assert.equal(await guestBoot(), before)
 }
 
 /** Moves the VM to the leader's server, cuts that server's power and returns it. */
@@ -101,10 +47,13 @@ export async function cutLeaderWithVm(
   writer: GuestWriter,
 ): Promise<LabServer> {
   const { keelson, lab } = cluster
-  const { leader } = JSON.parse(await keelson('cluster status -o json')).status
+  const leader = await leaderOf(cluster)
   const host = lab.hosts.find(({ address }) => leader === `${address}:7443`)!
   if ((await nodeOfVm(cluster)) !== host.name) await keelson(`vm move web --to ${host.name}`)
-  await writer.verify()
+  await untilRedundant(cluster)
+  await writer.untilWriting()
+  assert.equal(await leaderOf(cluster), leader)
+  await writer.untilWriting()
   await host.powerCut()
   return host
 }
@@ -128,6 +77,7 @@ export async function reinstallNode(
 /** Cuts the power of all servers, and expects the VM to run exactly once without any command. */
 export async function cutAllPower(cluster: FreshCluster, writer: GuestWriter): Promise<void> {
   const { hosts } = cluster.lab
+  await writer.untilWriting()
   await Promise.all(hosts.map((host) => host.powerCut()))
   await Promise.all(hosts.map((host) => host.boot()))
   await writer.verify()

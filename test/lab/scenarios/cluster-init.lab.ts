@@ -8,10 +8,8 @@ import type { LabServer } from '../server-lab.ts'
 import {
   cutAllPower,
   cutLeaderWithVm,
-  type GuestWriter,
   rebootInMaintenance,
   reinstallNode,
-  startWriter,
   untilRedundant,
 } from './cluster-init-faults.ts'
 import {
@@ -23,6 +21,7 @@ import {
   createFirstVm,
   initCluster,
 } from './cluster-init-setup.ts'
+import { type GuestWriter, startWriter } from './cluster-init-writer.ts'
 import { replaceCoordinator, shutDownAndStart } from './day-two-steps.ts'
 
 const SLOW = { timeout: 3_600_000 }
@@ -55,27 +54,23 @@ describe('no acknowledged write is lost in', SLOW, () => {
     writer = startWriter(cluster)
     await untilRedundant(cluster)
   })
-  afterAll(() => writer[Symbol.asyncDispose]())
+  afterAll(() => writer[Symbol.dispose]())
 
-  it.each(['n1', 'n2', 'n3'])('maintenance and a reboot of %s', async (name) => {
-    await rebootInMaintenance(cluster, cluster.lab.host(name))
-    await writer.verify()
-  })
+  it.each(['n1', 'n2', 'n3'])('maintenance and a reboot of %s', (name) =>
+    writer.keepsRunning(() => rebootInMaintenance(cluster, cluster.lab.host(name))),
+  )
 
   it('a power cut of the node with the leader and the VM', async () => {
     failed = await cutLeaderWithVm(cluster, writer)
     await writer.verify()
   })
 
-  it('the reinstallation of that node', async () => {
-    await reinstallNode(cluster, failed)
-    await writer.verify()
-  })
+  it('the reinstallation of that node', () =>
+    writer.keepsRunning(() => reinstallNode(cluster, failed)))
 
   it('the replacement of its coordinator', async () => {
-    await replaceCoordinator(cluster, failed)
+    await writer.keepsRunning(() => replaceCoordinator(cluster, failed))
     await untilRedundant(cluster)
-    await writer.verify()
   })
 
   it('a power cut of all nodes', () => cutAllPower(cluster, writer))
@@ -85,8 +80,5 @@ describe('no acknowledged write is lost in', SLOW, () => {
     await writer.verify()
   })
 
-  it('the switch to a bridged uplink', async () => {
-    await bridgeUplink(cluster)
-    await writer.verify()
-  })
+  it('the switch to a bridged uplink', () => writer.keepsRunning(() => bridgeUplink(cluster)))
 })

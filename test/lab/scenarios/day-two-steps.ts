@@ -5,20 +5,13 @@ import type { FreshCluster } from '../fresh-cluster.ts'
 import type { LabServer } from '../server-lab.ts'
 import { untilAllReplicas } from './cluster-init-faults.ts'
 
-function guestBootId({ keelson }: FreshCluster): Promise<string> {
-  return keelson('vm ssh web -- cat /proc/sys/kernel/random/boot_id')
-}
-
-/** Destroys a server's etcd data and replaces its member. The guest must not restart. */
+/** Replaces the coordinator and etcd member that a server has lost in its reinstallation. */
 export async function replaceCoordinator(cluster: FreshCluster, host: LabServer): Promise<void> {
-  const before = await guestBootId(cluster)
-  await host.ok('systemctl stop keelson-etcd; rm -rf /var/lib/keelson-etcd/member')
   await cluster.keelson(`cluster coordinator replace ${host.name} ssh://${host.name} --yes`)
   const members = await host.ok(
     '/usr/local/sbin/keelson-etcdctl --dial-timeout 1m --command-timeout 1m member list',
   )
   assert.equal(members.match(/ started, .*false$/gm)?.length, 3, members)
-  assert.equal(await guestBootId(cluster), before)
 }
 
 /** Powers the cluster off, and boots it in reverse order. The guest starts only on request. */
