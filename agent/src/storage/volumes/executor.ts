@@ -48,6 +48,8 @@ export interface ExecutorOptions {
   readonly perform: (step: Step, options: CallOptions) => Promise<StepResult>
   /** Called once for each started step, when nothing of it is running any more. */
   readonly onSettled: (step: Step, outcome: StepOutcome) => void
+  /** Whether a step must not start yet. */
+  readonly isDeferred?: (step: Step) => boolean
   /** A copy has got on; at most every two seconds per step. */
   readonly onProgress: () => void
   /** Backoff after failures. Default: 1 s to 60 s. */
@@ -118,7 +120,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
   }
 
   function canStart(step: Step): boolean {
-    if (running.has(step.item) || wasJustDone(step)) return false
+    if (running.has(step.item) || wasJustDone(step) || options.isDeferred?.(step)) return false
     if ((failureOf(step)?.retryAt ?? 0) > clock.now()) return false
     const locks = locksOf(step)
     const lane = concurrencyClassOf(step)

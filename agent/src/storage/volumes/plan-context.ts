@@ -79,8 +79,8 @@ export function lookUpPool(
   if (seen.kind === 'Removed' && removing) return { phase: 'Absent', message: '' }
   if (seen.kind !== 'Listed') {
     const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
-    const isLocked = seen.kind === 'Unlisted' && seen.state === 'Locked'
-    const phase = provisioned && !removing && !isLocked ? 'Failed' : 'Pending'
+    const isIntact = seen.kind === 'Unlisted' && (seen.state === 'Locked' || seen.state === 'Slow')
+    const phase = provisioned && !removing && !isIntact ? 'Failed' : 'Pending'
     return { phase, message: `${waiting}: ${problem}` }
   }
   if (seen.listing.uncertain.has(item))

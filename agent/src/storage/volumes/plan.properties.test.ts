@@ -69,7 +69,7 @@ const poolView: fc.Arbitrary<PoolView> = fc.oneof(
   {
     weight: 1,
     arbitrary: fc
-      .constantFrom('New' as const, 'Lost' as const, 'Silent' as const)
+      .constantFrom('New' as const, 'Lost' as const, 'Slow' as const, 'Silent' as const)
       .map((state) => ({ kind: 'Unlisted', problem: 'x', state }) as const),
   },
   { weight: 1, arbitrary: fc.constant({ kind: 'Removed' } as const) },

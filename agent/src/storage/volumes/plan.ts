@@ -177,13 +177,14 @@ function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<Ob
   if (wanted.intent === 'Absent') return planPoolRemoval(context, wanted, seen, report)
   if (seen.kind === 'Listed') {
     const { repair, warnings } = seen.listing.state
-    const observed = report('Ready', warnings.join('; '))
+    const observed = report('Ready', warnings.concat(seen.warning ?? []).join('; '))
     if (repair === undefined) return { item, observed }
     return { item, observed, step: { type: 'PreparePool', item, pool: config, reason: repair } }
   }
   const state = seen.kind === 'Unlisted' ? seen.state : 'New'
   const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
   const reason = state === 'New' ? 'it is not in its place yet' : problem
+  if (state === 'Slow') return { item, observed: report('Pending', reason) }
   if (state === 'Silent') return { item, observed: report('Failed', reason) }
   const step: Step = { type: 'PreparePool', item, pool: config, reason }
   if (state === 'Locked')
@@ -211,7 +212,7 @@ function planPoolRemoval(
   const named = [...desired.replicas, ...desired.snapshots].filter(
     ({ poolUid }) => poolUid === wanted.uid,
   ).length
-  if (seen.kind === 'Unlisted' && seen.state === 'Silent')
+  if (seen.kind === 'Unlisted' && (seen.state === 'Slow' || seen.state === 'Silent'))
     return { item, observed: report('Pending', `cannot be removed: ${seen.problem}`) }
   const held = seen.kind === 'Listed' ? heldIn(seen.listing) : 0
   if (held > 0) {
@@ -269,7 +270,8 @@ function planReclaim(
   due: ReadonlySet<string>,
 ): Reclaim[] {
   if (!due.has(pool.uid) || pool.intent === 'Absent') return []
-  if (view.get(pool.uid)?.kind !== 'Listed') return []
+  const seen = view.get(pool.uid)
+  if (seen?.kind !== 'Listed' || seen.warning) return []
   const config = toPoolConfig(desired, pool)
   return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'cleanup is due' }]
 }

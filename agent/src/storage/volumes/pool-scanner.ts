@@ -1,10 +1,10 @@
 /**
  * Scans the node's pools and caches their contents. A pool is listed at first, after a failed step
- * and every few seconds; step results update the cache in between. A hung pool does not block the
- * others.
+ * and every few seconds; step results update the cache in between. A slow pool does not block the
+ * others, and keeps its last listing until it counts as hung.
  */
 
-import { KeelsonError } from '@keelson/shared/errors'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
 import { describeError } from '../../reconcile/index.ts'
 import type {
@@ -33,6 +33,8 @@ export interface PoolScanner {
   hasLow(): boolean
   /** Whether `refresh` would look at the pool for more than its age. */
   isDoubtful(uid: string): boolean
+  /** Whether a scan of the pool is overdue. */
+  isSlow(uid: string): boolean
 }
 
 /** Options of `createPoolScanner`. */
@@ -56,8 +58,10 @@ export const LOW_SPACE_MAX_AGE_MS = 3_000
 const LOW = 0.2
 /** The same while steps are at work, whose results keep the listing up to date. */
 const BUSY_AGE_MS = 60_000
-/** A pool that has not answered by then is reported as not answering. */
+/** A pass waits this long for a scan. A busy server can take longer with healthy disks. */
 const PATIENCE_MS = 10_000
+/** A pool without a completed scan for this long is hung, and its replicas are Failed. */
+const HUNG_MS = 120_000
 
 interface MutableListing extends PoolListing {
   readonly volumes: Map<string, VolumeState>
@@ -72,6 +76,8 @@ interface PoolRecord {
   /** The listing may not reflect a recent change. */
   doubtful: boolean
   listedAt: number
+  /** Set from when a scan is overdue or times out, until one completes. */
+  overdue: { readonly poolName: string; readonly startedAt: number } | undefined
   look: { readonly startedAt: number; readonly answer: Promise<void>; late: boolean } | undefined
   /** Changes since the look under way began; its answer may not have them. */
   since: ((listing: MutableListing) => void)[]
@@ -83,6 +89,18 @@ function isLow({ view }: PoolRecord): boolean {
   if (view?.kind !== 'Listed') return false
   const { freeBytes, totalBytes } = view.listing.state
   return freeBytes < LOW * totalBytes
+}
+
+function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefined {
+  if (!overdue || view?.kind === 'Removed') return view
+  if (now - overdue.startedAt >= HUNG_MS) {
+    const problem = `pool ${overdue.poolName} has not answered for ${HUNG_MS / 1_000} s`
+    return { kind: 'Unlisted', problem, state: 'Silent' }
+  }
+  const warning = `scanning the pool takes more than ${PATIENCE_MS / 1_000} s`
+  if (view?.kind === 'Listed') return { ...view, warning }
+  if (view?.state === 'Lost' || view?.state === 'Locked') return view
+  return { kind: 'Unlisted', problem: warning, state: 'Slow' }
 }
 
 /** Starts with no pool scanned. */
@@ -107,6 +125,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   }
 
   async function look(pool: PoolConfig, record: PoolRecord): Promise<void> {
+    const startedAt = clock.now()
     record.doubtful = false
     record.since = []
     const uncertainBefore = [...record.uncertain]
@@ -119,10 +138,17 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       record.listing = listing
       record.view = { kind: 'Listed', listing }
     } catch (error) {
+      // A tool's own timeout says no more about the disks than an overdue scan does.
+      if (isCode(error, 'DEADLINE_EXCEEDED')) {
+        record.overdue ??= { poolName: pool.name, startedAt }
+        record.doubtful = true
+        return
+      }
       const absence = record.listing === undefined ? 'New' : 'Lost'
       const state = KeelsonError.from(error).reason === 'locked' ? 'Locked' : absence
       record.view = { kind: 'Unlisted', problem: describeError(error), state }
     }
+    record.overdue = undefined
     record.listedAt = clock.now()
   }
 
@@ -141,8 +167,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     await waitAtMost(clock, current.startedAt + PATIENCE_MS - clock.now(), current.answer)
     if (record.look !== current) return
     current.late = true
-    const problem = `pool ${pool.name} has not answered for ${PATIENCE_MS / 1_000} s`
-    record.view = { kind: 'Unlisted', problem, state: 'Silent' }
+    record.overdue ??= { poolName: pool.name, startedAt: current.startedAt }
   }
 
   return {
@@ -155,7 +180,10 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       return isDue || gone.length > 0
     },
     view() {
-      const seen = [...records].flatMap(([uid, { view }]) => (view ? [[uid, view] as const] : []))
+      const seen = [...records].flatMap(([uid, record]) => {
+        const view = viewOf(record, clock.now())
+        return view ? [[uid, view] as const] : []
+      })
       return new Map(seen)
     },
     hasLow: () => [...records.values()].some(isLow),
@@ -176,6 +204,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       if (taken) record.everSeen.add(taken.uid)
     },
     isDoubtful: (uid) => records.get(uid)?.doubtful ?? false,
+    isSlow: (uid) => records.get(uid)?.overdue !== undefined,
   }
 }
 
@@ -185,6 +214,7 @@ function newRecord(): PoolRecord {
     listing: undefined,
     doubtful: true,
     listedAt: 0,
+    overdue: undefined,
     look: undefined,
     since: [],
     everSeen: new Set(),

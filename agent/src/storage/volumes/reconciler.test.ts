@@ -351,7 +351,7 @@ describe('the reconciler', () => {
     )
     await node.clock.advance(11_000)
     expect(node.replica('v1')?.phase).toBe('Ready')
-    expect(node.pool('p2')?.message).toContain('has not answered')
+    expect(node.pool('p2')?.message).toContain('takes more than 10 s')
     hangs = false
     node.want(
       desiredState({

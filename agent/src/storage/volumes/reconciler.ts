@@ -130,11 +130,13 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     isBusy: () => executor.status().running.length > 0,
     onLateAnswer: () => loop.trigger(),
   })
-  const executor = createExecutor({
+  const executor: Executor = createExecutor({
     clock,
     rng,
     perform: (step, call) =>
       performQuiesced(step, () => performStep({ ...options, clock }, step, call), quiet),
+    // Steps that hang in one pool would take the slots of all pools.
+    isDeferred: (step) => isStorageStep(step) && survey.isSlow(step.pool.uid),
     onSettled,
     onProgress: replan,
   })

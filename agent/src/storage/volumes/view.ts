@@ -21,16 +21,22 @@ export interface PoolListing {
 
 /** A pool. */
 export type PoolView =
-  | { readonly kind: 'Listed'; readonly listing: PoolListing }
+  | {
+      readonly kind: 'Listed'
+      readonly listing: PoolListing
+      /** Set while a newer scan is overdue. */
+      readonly warning?: string
+    }
   | {
       readonly kind: 'Unlisted'
       readonly problem: string
       /**
        * New: it was never listed, so it may have to be prepared. Lost: it was listed before.
+       * Slow: its scan is overdue, and there is no listing to use meanwhile.
        * Silent: listing it does not end, so nothing else of it would.
        * Locked: its encrypted disks are present, but not open.
        */
-      readonly state: 'New' | 'Lost' | 'Silent' | 'Locked'
+      readonly state: 'New' | 'Lost' | 'Slow' | 'Silent' | 'Locked'
     }
   | { readonly kind: 'Removed' }
 
