@@ -44,6 +44,7 @@ export type Reason =
   | 'compacted'
   | 'port-taken'
   | 'locked'
+  | 'node-disconnected'
   | 'newer-records'
   | 'outcome-unknown'
 

@@ -1,28 +1,30 @@
 /** Connects stdin and stdout to the SSH port of a VM. */
-import { ConsoleServiceService } from '@keelson/shared/api'
+import { ConsoleServiceService, VirtualMachineServiceService } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatDuration, MAX_CONSOLE_INPUT_BYTES } from '@keelson/shared/model'
+import { backoffMs, sleep, systemRng } from '@keelson/shared/runtime'
 import type { Session } from '../../verb/index.ts'
 
 /** Long enough for a first boot with cloud-init, even in emulation. */
 export const CONNECT_MS = 30 * 60_000
 const NOTICE_MS = 5_000
+const RETRY = { initialMs: 500, maximumMs: 10_000 }
 
-/** Returns when either side closes. DEADLINE_EXCEEDED if the VM never answers. */
+/**
+ * Returns when either side closes. Until the VM has answered, it waits through agent disconnections
+ * and leader changes. DEADLINE_EXCEEDED if the VM never answers.
+ */
 export async function relayStdio(session: Session, virtualMachine: string): Promise<void> {
   const { givenTimeoutMs: timeoutMs = CONNECT_MS, progress, terminal } = session
   const client = await session.client()
   const ended = new AbortController()
   const signal = AbortSignal.any([ended.signal, terminal.signal])
-  const timers = [
-    terminal.clock.after(NOTICE_MS, () =>
-      progress.note(`Waiting for the SSH server of ${virtualMachine}…`),
-    ),
-    terminal.clock.after(timeoutMs, () => ended.abort(noAnswer(virtualMachine, timeoutMs))),
-  ]
-  function cancelTimers(): void {
-    for (const timer of timers) timer.cancel()
-  }
+  let hasAnswered = false
+  /** What keeps the relay from trying the VM's port, if anything. */
+  let obstacle: KeelsonError | undefined
+  const deadline = terminal.clock.after(timeoutMs, () =>
+    ended.abort(noAnswer(virtualMachine, timeoutMs, obstacle)),
+  )
 
   async function sendInput(console: string): Promise<void> {
     try {
@@ -38,24 +40,74 @@ export async function relayStdio(session: Session, virtualMachine: string): Prom
     }
   }
 
-  try {
-    const stream = client.stream(ConsoleServiceService.openSsh, { virtualMachine }, signal)
-    for await (const { console, output } of stream) {
-      terminal.stdout.write(output)
-      if (console === '') continue
-      cancelTimers()
-      void sendInput(console)
+  async function connect(): Promise<void> {
+    const notice = terminal.clock.after(NOTICE_MS, () => {
+      obstacle = undefined
+      progress.note(`Waiting for the SSH server of ${virtualMachine}…`)
+    })
+    try {
+      const stream = client.stream(ConsoleServiceService.openSsh, { virtualMachine }, signal)
+      for await (const { console, output } of stream) {
+        terminal.stdout.write(output)
+        if (console === '') continue
+        hasAnswered = true
+        notice.cancel()
+        deadline.cancel()
+        void sendInput(console)
+      }
+    } finally {
+      notice.cancel()
     }
+  }
+
+  async function connectWithRetries(): Promise<void> {
+    for (let failures = 1; ; failures++) {
+      try {
+        if (obstacle?.code === 'UNAVAILABLE') await reachLeader()
+        return await connect()
+      } catch (cause) {
+        const error = KeelsonError.from(cause)
+        if (hasAnswered || !isTransient(error)) throw error
+        if (error.message !== obstacle?.message) progress.note(`Waiting: ${error.message}`)
+        obstacle = error
+      }
+      await sleep(terminal.clock, backoffMs(failures, RETRY, systemRng), signal)
+    }
+  }
+
+  async function reachLeader(): Promise<void> {
+    await client.call(VirtualMachineServiceService.getVirtualMachine, { name: virtualMachine })
+    obstacle = undefined
+  }
+
+  try {
+    // A wrong server address must fail at once.
+    await reachLeader()
+    await connectWithRetries()
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
-    cancelTimers()
+    deadline.cancel()
     ended.abort()
   }
   if (ended.signal.reason instanceof KeelsonError) throw ended.signal.reason
 }
 
-function noAnswer(name: string, timeoutMs: number): KeelsonError {
+function isTransient({ code, reason }: KeelsonError): boolean {
+  return reason === 'node-disconnected' || code === 'UNAVAILABLE' || code === 'DEADLINE_EXCEEDED'
+}
+
+function noAnswer(
+  name: string,
+  timeoutMs: number,
+  obstacle: KeelsonError | undefined,
+): KeelsonError {
+  if (obstacle)
+    return new KeelsonError(
+      'DEADLINE_EXCEEDED',
+      `cannot reach VM "${name}" within ${formatDuration(timeoutMs)}: ${obstacle.message}`,
+      { details: [...obstacle.details, `see: keelson vm show ${name}`] },
+    )
   return new KeelsonError(
     'DEADLINE_EXCEEDED',
     `VM "${name}" did not answer on port 22 within ${formatDuration(timeoutMs)}`,

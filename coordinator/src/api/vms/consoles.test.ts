@@ -37,7 +37,10 @@ function start() {
     return consoles.open(links.get(node)!, uid, () => undefined)
   }
   const state = { virtualMachines: vms, revision }
-  const term = { dispatcher: { openConsole }, pipeline: { feed, state } } as unknown as Term
+  const term = {
+    dispatcher: { openConsole, presence: () => ({ connected: false }) },
+    pipeline: { feed, state },
+  } as unknown as Term
   return consoleHandlers(() => term, systemClock)
 }
 
@@ -114,3 +117,12 @@ it.each<[string, Status]>([
   await expect(read(stream as never)).rejects.toThrow(why)
   expect(opened).toEqual([])
 })
+
+it.each(['Starting', 'Running', 'Unknown'] as const)(
+  'tells an SSH client that the node of a %s VM is disconnected',
+  async (phase) => {
+    change({ phase })
+    const stream = start().openSsh!({ virtualMachine: 'web' }, as('ada'))
+    await expect(read(stream as never)).rejects.toMatchObject({ reason: 'node-disconnected' })
+  },
+)

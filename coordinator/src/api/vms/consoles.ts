@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { ConsoleServiceService } from '@keelson/shared/api'
-import { KeelsonError } from '@keelson/shared/errors'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { MAX_CONSOLE_INPUT_BYTES, type VirtualMachine } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'
@@ -114,13 +114,18 @@ async function* sshAttempt(
 ): AsyncGenerator<{ readonly console: Console; readonly output: Uint8Array }> {
   const vm = findVm(pipeline.state, name)
   if (vm.meta.uid !== uid) throw new KeelsonError('ABORTED', `VM "${name}" was deleted`)
-  const node = hostOf(vm)
+  const node = vm.status.phase === 'Unknown' ? undefined : hostOf(vm)
+  // With UNAVAILABLE, a client would try the standbys and report that no coordinator answers.
+  if (node === undefined || !dispatcher.presence(node)?.connected)
+    throw new KeelsonError('FAILED_PRECONDITION', `the node of VM "${name}" is disconnected`, {
+      reason: 'node-disconnected',
+    })
   const target = sshTargetOf(whole, vm)
   const console = dispatcher.openConsole(node, uid, target)
   if (!console)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `the node of VM "${name}" cannot relay SSH: it is offline, simulated, or needs an upgrade`,
+      `the node of VM "${name}" cannot relay SSH: it is simulated, or needs an upgrade`,
     )
   const left = new AbortController()
   const unsubscribe = pipeline.feed.subscribe(() => {
@@ -135,8 +140,9 @@ async function* sshAttempt(
       yield { console, output }
     }
   } catch (error) {
-    // The node of a starting VM may not have set up the network yet.
-    if (hasAnswered || vm.status.phase !== 'Starting') throw error
+    // The node of a starting VM may not have set up the network yet, and an agent may reconnect.
+    const isTransient = vm.status.phase === 'Starting' || isCode(error, 'UNAVAILABLE')
+    if (hasAnswered || !isTransient) throw error
   } finally {
     unsubscribe()
   }
