@@ -10,6 +10,8 @@ export const AGENT_DIRECTORY = '/opt/keelson-agent'
 export const UNIT_FILE = '/etc/systemd/system/keelson-agent.service'
 /** The directory of systemd drop-ins for the unit. */
 export const UNIT_DROP_IN_DIRECTORY = `${UNIT_FILE}.d`
+/** The drop-in that gives system services more CPU time than VMs. */
+export const SLICE_DROP_IN = '/etc/systemd/system/system.slice.d/10-keelson.conf'
 /** The settings that the systemd unit passes to the agent. */
 export const SETTINGS_FILE = '/etc/keelson/agent.env'
 /** Holds the join token until the node has enrolled. */

@@ -1,10 +1,17 @@
 /** Finds or builds the agent executable, uploads it over SSH and rolls it back. */
 import { createReadStream } from 'node:fs'
+import { dirname } from 'node:path'
 import { PassThrough, pipeline } from 'node:stream'
 import { createGzip } from 'node:zlib'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { type Session, text } from '../verb/index.ts'
-import { AGENT_DIRECTORY, readRollbackDropIn, UNIT_DROP_IN_DIRECTORY } from './agent-files.ts'
+import {
+  AGENT_DIRECTORY,
+  readRollbackDropIn,
+  readSystemdFile,
+  SLICE_DROP_IN,
+  UNIT_DROP_IN_DIRECTORY,
+} from './agent-files.ts'
 import { type Artifact, findArtifact } from './artifact.ts'
 
 /** An executable as `make agent` makes it. */
@@ -52,7 +59,10 @@ export async function deliverAgent(
       { echo 'the agent did not arrive whole' >&2; exit 1; }
     chmod 755 keelson-agent.new && ./keelson-agent.new --version >/dev/null
     sync keelson-agent.new
-    mkdir -p ${UNIT_DROP_IN_DIRECTORY}
+    mkdir -p ${UNIT_DROP_IN_DIRECTORY} ${dirname(SLICE_DROP_IN)}
+    cat >${SLICE_DROP_IN} <<'END'
+${await readSystemdFile('keelson-system-slice.conf')}
+END
     cat >${UNIT_DROP_IN_DIRECTORY}/former.conf <<'END'
 ${await readRollbackDropIn()}
 END

@@ -1,9 +1,11 @@
 /** Uninstalls the agent over SSH, and finds Keelson data that would be left behind. */
+import { dirname } from 'node:path'
 import type { RemoteHost } from '@keelson/shared/exec'
 import {
   AGENT_DATA,
   AGENT_DIRECTORY,
   SETTINGS_FILE,
+  SLICE_DROP_IN,
   TOKEN_FILE,
   UNIT_DROP_IN_DIRECTORY,
   UNIT_FILE,
@@ -30,9 +32,9 @@ export async function removeAgent(host: RemoteHost): Promise<void> {
   await host.run(`
     systemctl disable -q --now keelson-agent 2>/dev/null
     rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_DROP_IN_DIRECTORY} /run/keelson/volumes /etc/drbd.d/keelson.res
-    rm -f ${UNIT_FILE} ${SETTINGS_FILE} ${TOKEN_FILE}
+    rm -f ${UNIT_FILE} ${SLICE_DROP_IN} ${SETTINGS_FILE} ${TOKEN_FILE}
     rm -f /etc/udev/rules.d/59-keelson.rules /run/udev/rules.d/59-keelson.rules
-    rmdir --ignore-fail-on-non-empty /run/keelson /etc/keelson 2>/dev/null
+    rmdir --ignore-fail-on-non-empty /run/keelson /etc/keelson ${dirname(SLICE_DROP_IN)} 2>/dev/null
     # What LVM wrote down of groups whose disks are gone.
     grep -ls '"keelson"' /etc/lvm/backup/* | xargs -r rm -f
     systemctl daemon-reload`)
