@@ -127,3 +127,15 @@ it('forgets a coordinator until it starts again', async () => {
   startCoordinator(0)
   await expect.poll(output('cluster coordinator list'), SLOWLY).toMatch(/ standby .* sim-a-01/)
 })
+
+it("hands leadership over when the leader's node enters maintenance mode", async () => {
+  const leader = async (): Promise<string> =>
+    (await keelson('cluster status -o json')).json().status.leader
+  const before = await leader()
+  const node = NODES[addresses.indexOf(before)]
+  expect(await keelson(`node drain ${node} --keep-replicas`)).toMatchObject({ code: 0 })
+  await expect.poll(leader, SLOWLY).toBeOneOf(addresses.filter((one) => one !== before))
+  await expect
+    .poll(output(`cluster coordinator list --server ${before}`), SLOWLY)
+    .toMatch(new RegExp(` standby .* ${node}`))
+})

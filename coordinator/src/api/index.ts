@@ -12,7 +12,12 @@ export {
   forwardingHeaders,
   withInterceptors,
 } from './audit/index.ts'
-export { type LocatedControlPlane, locateControlPlane, readBootId } from './control-plane.ts'
+export {
+  type LocatedControlPlane,
+  locateControlPlane,
+  readBootId,
+  readControlPlane,
+} from './control-plane.ts'
 export type { Health } from './health.ts'
 export { serveApi } from './serve.ts'
 export type { CurrentTerm, Term } from './term.ts'

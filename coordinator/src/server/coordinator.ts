@@ -12,6 +12,7 @@ import { writeAdminContext, writeAdminContextAsStandby } from './admin-context.t
 import type { CoordinatorDeps } from './dependencies.ts'
 import { type CoordinatorEndpoints, openEndpoints } from './endpoints.ts'
 import type { LastKnownTerm } from './last-known-state.ts'
+import { startLeaderHandover } from './leader-handover.ts'
 import { createTermSelector } from './listener.ts'
 import { createPlacementWorker } from './placement-worker/index.ts'
 import { createStoreOpener } from './store-opener.ts'
@@ -38,7 +39,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
   const outdated = Promise.withResolvers<KeelsonError>()
   let front: CoordinatorEndpoints | undefined
   let terms: Terms | undefined
-  const { leader, open, recall, register, turnAt } = await createStoreOpener(deps)
+  const { address, leader, open, recall, register, turnAt } = await createStoreOpener(deps)
   const commits = timeCommits()
   const readings = createMetricsHistory(join(data.path, 'readings'), rng)
   const aside = createPlacementWorker()
@@ -84,12 +85,13 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     opened.health.set(started.isLeading())
     opened.noteStart(clock.now() - (turnAt() ?? deps.startedAt))
     await runInTerm(started, clock, (term) => writeAdminContext(term, deps, opened))
+    const handover = address ? startLeaderHandover(deps, started, address) : undefined
     return {
       port: opened.port,
       outdated: outdated.promise,
       async stop() {
         aside.close()
-        await opened.close()
+        await Promise.all([handover?.stop(), opened.close()])
         await started.stop()
         await data.close()
       },

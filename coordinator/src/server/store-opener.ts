@@ -23,6 +23,8 @@ import type { TermsOptions } from './terms.ts'
 /** Opens the store, once or many times. */
 export interface StoreOpener {
   readonly open: TermsOptions['openStore']
+  /** This coordinator's name in the election. Absent with the embedded store. */
+  readonly address?: string
   /** When this coordinator was elected; undefined if no other could lead. */
   turnAt(): number | undefined
   /** The leader's address; undefined if this coordinator is the leader or none is known. */
@@ -92,6 +94,7 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
   const recall = createLastKnownTerm(shared, { clock, rng })
   return {
     open,
+    address: name,
     turnAt: () => turnAt,
     leader: () => leader,
     recall,

@@ -102,6 +102,14 @@ describe('the first term', () => {
     expect(again.cluster.get('info')).toEqual(cluster.get('info'))
   })
 
+  it('selects the newest schema after a crash between its first two commits', async () => {
+    const first = bench()
+    first.statusErrors.push(new KeelsonError('INTERNAL', 'crashed'))
+    await expect(first.start()).rejects.toThrow('crashed')
+    const { cluster } = (await bench(first.disk).start()).current().pipeline.state
+    expect(cluster.get('info')?.forms?.written).toBe(RECORD_SCHEMAS.newest)
+  })
+
   it('outlasts an etcd timeout, and creates the cluster in the newest schema', async () => {
     const { opened, start, statusErrors } = bench(undefined, new AbortController().signal)
     statusErrors.push(new KeelsonError('DEADLINE_EXCEEDED', 'no answer in time'))

@@ -104,6 +104,8 @@ export interface Terms {
   readonly current: CurrentTerm
   /** Whether there is a present term. */
   isLeading(): boolean
+  /** Ends the present term, and stands for election again after the standbys have had time to. */
+  stepDown(): void
   /** Ends the present term and begins no other. */
   stop(): Promise<void>
 }
@@ -136,6 +138,8 @@ const FEW = 1_000
 
 /** A term that lived this long was a good one. */
 const LONG_TERM_MS = 60_000
+const STEP_DOWN_MS = 5_000
+const START_ACTOR = 'controller/start'
 const RETRY = { initialMs: 200, maximumMs: 5_000 }
 
 /** Starts the first term; what it raises is the caller's, later failures are retried here. */
@@ -153,12 +157,16 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
   function onFailure(error: KeelsonError): void {
     failure = error
     log.error({ err: error }, 'this term is over; loading the state anew')
-    restarting ??= restart().finally(() => {
+    beginRestart(0)
+  }
+
+  function beginRestart(pauseMs: number): void {
+    restarting ??= restart(pauseMs).finally(() => {
       restarting = undefined
     })
   }
 
-  async function restart(): Promise<void> {
+  async function restart(pauseMs: number): Promise<void> {
     const ending = term
     term = undefined
     options.onServing?.(false)
@@ -168,7 +176,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
     while (!abort.signal.aborted) {
       try {
         short++
-        await sleep(clock, backoffMs(short, RETRY, rng), abort.signal)
+        await sleep(clock, Math.max(pauseMs, backoffMs(short, RETRY, rng)), abort.signal)
         term = await startTerm(options, onFailure, abort.signal)
         begunAt = clock.now()
         failure = undefined
@@ -204,6 +212,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
         failure ? { cause: failure, details: [errorChain(failure)] } : {},
       )
     },
+    stepDown: () => beginRestart(STEP_DOWN_MS),
     async stop() {
       abort.abort(new KeelsonError('CANCELLED', 'stopping'))
       await restarting
@@ -214,11 +223,10 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
   }
 }
 
-/** Only who has a store that answers is loading. */
 function whyNobody(hasTerm: boolean, failure: KeelsonError | undefined): string {
   if (failure) return 'the coordinator cannot use its store and is retrying'
   if (hasTerm) return 'the coordinator is waiting for its store to respond'
-  return 'the coordinator is loading its state; try again'
+  return 'this coordinator is a standby, not the leader'
 }
 
 interface RunningTerm extends Term {
@@ -250,7 +258,9 @@ async function startTerm(
       onFailure: (error) => hasBegun && onFailure(error),
     })
     pipeline.feed.subscribe(() => catchUpFleetView(state))
-    if (!state.cluster.has('info')) await initialize(options, pipeline, admission, store)
+    if (!state.cluster.has('info')) await createCluster(options, pipeline, admission)
+    // Also true after a crash that followed the cluster's first commit.
+    if (state.revision === 1) await selectFirstSchema(pipeline, admission, store)
     lost?.throwIfAborted()
     const dispatcher = createDispatcher({
       pipeline,
@@ -314,25 +324,27 @@ async function startTerm(
   }
 }
 
-/**
- * Creates the cluster in an empty store, in the newest schema version that all possible leaders can
- * read.
- */
-async function initialize(
+async function createCluster(
   { createAuthority, rng }: TermsOptions,
-  { forms, submit }: Pipeline,
+  { submit }: Pipeline,
+  admission: Admission,
+): Promise<void> {
+  const clusterId = rng.uuid()
+  const authority = await createAuthority(clusterId)
+  await submit(admission.plain('InitializeCluster', START_ACTOR, { clusterId, authority }))
+}
+
+/** A new cluster starts in the newest schema version that all possible leaders can read. */
+async function selectFirstSchema(
+  { forms, state, submit }: Pipeline,
   admission: Admission,
   store: Store,
 ): Promise<void> {
-  const actor = 'controller/start'
-  const clusterId = rng.uuid()
-  const authority = await createAuthority(clusterId)
-  // If this failed between the two commits, the cluster would begin in the oldest schema.
+  if (state.cluster.get('info')?.forms) return
   const { coordinators = [] } = await store.status()
-  await submit(admission.plain('InitializeCluster', actor, { clusterId, authority }))
   const written = Math.min(forms.newest, ...coordinators.map(({ recordForm }) => recordForm))
   if (written > 1)
-    await submit(admission.plain('SetRecordForms', actor, { forms: { oldest: 1, written } }))
+    await submit(admission.plain('SetRecordForms', START_ACTOR, { forms: { oldest: 1, written } }))
 }
 
 async function endTerm(term: Term): Promise<void> {
