@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { membershipProblems, serverProblems } from './checks.ts'
+import { etcdRestartProblems, membershipProblems, serverProblems } from './checks.ts'
 import type { EtcdMember } from './etcd-members.ts'
 import { type InspectedServer, inspectServer, type ServerState } from './inspect.ts'
 import { whyNotRemove } from './removal.ts'
@@ -42,7 +42,10 @@ describe('setting up', () => {
     ['set up by hand', [blank(1), blank(2, { clusterId: 'c2' })]],
     ['etcd.service is running', [blank(1, { hasOtherEtcd: true })]],
     ['must keep that name', [member(1, { memberAddress: '10.9.9.9' })]],
-    ['3.4 cannot join', [member(1, { etcdMinorVersion: 5 }), blank(2, { etcdMinorVersion: 4 })]],
+    [
+      '3.4 cannot join',
+      [member(1, { runningEtcdMinorVersion: 5 }), blank(2, { etcdMinorVersion: 4 })],
+    ],
     ['change its role', [member(1, { isWitness: true })]],
     ['recovery was interrupted', [member(1, { isRecovering: true })]],
     ['name or address of n1', [blank(1), { ...blank(2), name: 'n1' }]],
@@ -63,6 +66,25 @@ describe('setting up', () => {
     expect(membershipProblems([member(1), blank(3)], voters)[0]?.text).toContain('must take part')
     expect(membershipProblems([member(1)], voters)).toEqual([])
   })
+})
+
+it.each([
+  { running: 4, other: 4, installed: 4, refused: false },
+  { running: 4, other: 5, installed: 5, refused: false },
+  { running: 5, other: 4, installed: 4, refused: false },
+  { running: 4, other: 4, installed: 6, refused: true },
+  { running: 5, other: 4, installed: 6, refused: true },
+  { running: 5, other: 5, installed: 4, refused: true },
+])('moves etcd one minor version at a time: %o', ({ installed, other, refused, running }) => {
+  const members = [
+    member(1, {
+      runningEtcdMinorVersion: running,
+      etcdMinorVersion: installed,
+      isEtcdOutdated: true,
+    }),
+    member(2, { runningEtcdMinorVersion: other, etcdMinorVersion: other }),
+  ]
+  expect(etcdRestartProblems(members).map(({ server }) => server)).toEqual(refused ? ['n1'] : [])
 })
 
 describe('removing', () => {

@@ -85,9 +85,25 @@ function versionProblem(
   const members = all.filter((one) => one.state.hasEtcdData)
   const own = state.etcdMinorVersion
   if (state.hasEtcdData || own === 0 || members.length === 0) return undefined
-  const oldest = Math.min(...members.map((one) => one.state.etcdMinorVersion))
+  const oldest = clusterMinorVersion(members)
   if (own === oldest || own === oldest + 1) return undefined
   return `its etcd 3.${own} cannot join a cluster of etcd 3.${oldest}; use the members' Debian release`
+}
+
+function clusterMinorVersion(members: readonly InspectedServer[]): number {
+  return Math.min(...members.map(({ state }) => state.runningEtcdMinorVersion))
+}
+
+/** The members that could not rejoin after a restart with their installed etcd package. */
+export function etcdRestartProblems(members: readonly InspectedServer[]): ControlPlaneProblem[] {
+  const current = clusterMinorVersion(members)
+  return members
+    .filter(({ state }) => state.isEtcdOutdated)
+    .filter(({ state }) => ![current, current + 1].includes(state.etcdMinorVersion))
+    .map(({ name, state }) => ({
+      server: name,
+      text: `its package has etcd 3.${state.etcdMinorVersion}, but the cluster runs 3.${current}; install 3.${current} or 3.${current + 1} before etcd restarts`,
+    }))
 }
 
 /** Whether two servers belong to the same control plane. */

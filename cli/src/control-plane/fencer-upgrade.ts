@@ -1,7 +1,8 @@
 /** Switches a fencer to a new release, and back if it does not work. */
-import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError } from '@keelson/shared/errors'
 import type { Session } from '../verb/index.ts'
-import { deliverRelease, type Release, releaseId } from './release.ts'
+import { deliverRelease, pruneReleases, type Release, releaseId } from './release.ts'
+import { applyOrRollBack } from './rollback.ts'
 import { installFiles, type NamedHost, naming, runOn } from './server.ts'
 import { restartService, untilStable } from './services.ts'
 import { releaseDropIn } from './upgrade.ts'
@@ -56,30 +57,21 @@ export async function upgradeFencer(
   const id = releaseId(release)
   await naming(server.name, deliverRelease(server.host, release, FENCER_RELEASES))
   await installFiles(server, [{ path: DROP_IN, content: server.dropIn, mode: '644' }])
-  try {
-    await restart()
-    if (!(await runOn(server, `systemctl show -P ExecStart ${SERVICE}`)).includes(id))
-      throw new KeelsonError('ABORTED', `another systemd drop-in overrides ${DROP_IN}`)
-  } catch (error) {
-    if (session.terminal.signal.aborted) throw error
-    const outcome = await runOn(
-      server,
-      `if [ -e ${VERIFIED} ]; then cp ${VERIFIED} ${DROP_IN}; else rm ${DROP_IN}; fi`,
-    )
-      .then(restart)
-      .then(
-        () => 'and was rolled back',
-        (failure) => `and so did the rollback (${errorChain(failure)})`,
+  await applyOrRollBack(session.terminal.signal, {
+    subject: `fencer ${server.name}`,
+    async apply() {
+      await restart()
+      if (!(await runOn(server, `systemctl show -P ExecStart ${SERVICE}`)).includes(id))
+        throw new KeelsonError('ABORTED', `another systemd drop-in overrides ${DROP_IN}`)
+    },
+    async rollBack() {
+      await runOn(
+        server,
+        `if [ -e ${VERIFIED} ]; then cp ${VERIFIED} ${DROP_IN}; else rm ${DROP_IN}; fi`,
       )
-    throw new KeelsonError('ABORTED', `the upgrade of fencer ${server.name} failed, ${outcome}`, {
-      details: [errorChain(error), ...KeelsonError.from(error).details],
-    })
-  }
+      await restart()
+    },
+  })
   await installFiles(server, [{ path: VERIFIED, content: server.dropIn, mode: '644' }])
-  await runOn(
-    server,
-    `cd ${FENCER_RELEASES}
-    rm -rf unused
-    for one in ????????????????; do [ "$one" = ${id} ] || { mv "$one" unused; rm -rf unused; }; done`,
-  )
+  await pruneReleases(server, FENCER_RELEASES, [id])
 }

@@ -28,6 +28,8 @@ export interface ServerState {
   readonly hasEtcdData: boolean
   /** Of Debian's package: 4 for etcd 3.4, and 0 if it is not installed. */
   readonly etcdMinorVersion: number
+  /** The same for its process, which differs after a package upgrade until etcd restarts. */
+  readonly runningEtcdMinorVersion: number
   readonly isEtcdRunning: boolean
   /** Whether its package was upgraded after etcd started. */
   readonly isEtcdOutdated: boolean
@@ -65,7 +67,9 @@ const SCRIPT = `
   [ ! -d ${ETCD_DATA}/member/wal ] || say data yes
   ! systemctl -q is-active keelson-etcd || say etcd yes
   ! systemctl -q is-active etcd || say other yes
-  say etcd-program "$(readlink /proc/$(systemctl show -P MainPID keelson-etcd)/exe)"
+  etcd=/proc/$(systemctl show -P MainPID keelson-etcd)/exe
+  say etcd-program "$(readlink $etcd)"
+  case "$(readlink $etcd)" in */etcd*'(deleted)') say etcd-running "$($etcd --version | head -n 1)" ;; esac
   say voters "$(cat ${ETCD_CONFIG}/voters)"
   [ ! -e ${RECOVERY_MARK} ] || say recovering yes
   [ ! -e ${UPGRADE_MARK} ] || say upgrading yes
@@ -95,13 +99,18 @@ export async function inspectServer(host: RemoteHost): Promise<ServerState> {
     knownVoters: text('voters').split(' ').filter(Boolean),
     isRecovering: values.has('recovering'),
     isUpgrading: values.has('upgrading'),
-    etcdMinorVersion: Number(text('etcd-version').split('.')[1] ?? 0),
+    etcdMinorVersion: minorVersion(text('etcd-version')),
+    runningEtcdMinorVersion: minorVersion(text('etcd-running') || text('etcd-version')),
     hasOtherEtcd: values.has('other'),
     release: text('release'),
     isCoordinatorRunning: text('program') !== '',
     runningRelease: /\/keelson-coordinator\/(\w+)\//.exec(text('program'))?.[1] ?? '',
     runningOptions: text('options'),
   }
+}
+
+function minorVersion(version: string): number {
+  return Number(version.split('.')[1] ?? 0)
 }
 
 /** Inspects servers in parallel. */

@@ -4,7 +4,7 @@ import type { RemoteHost } from '@keelson/shared/exec'
 import { type Artifact, findArtifact } from '../ssh/index.ts'
 import { type Flag, type Session, text } from '../verb/index.ts'
 import { RELEASES } from './layout.ts'
-import { type ControlPlaneServer, runOn } from './server.ts'
+import { type ControlPlaneServer, type NamedHost, runOn } from './server.ts'
 
 /** An archive from `deploy/pack-coordinator`. */
 export type Release = Artifact
@@ -76,14 +76,19 @@ export async function selectPreviousRelease(server: ControlPlaneServer): Promise
   return (await runOn(server, script)) !== ''
 }
 
-/** Deletes all releases but the current and the previous one. */
-export async function pruneReleases(server: ControlPlaneServer): Promise<void> {
+/** Deletes the releases in `root`, except those that `kept` names by ID or link. */
+export async function pruneReleases(
+  server: NamedHost,
+  root: string,
+  kept: readonly string[],
+): Promise<void> {
+  const isKept = kept.map((name) => `[ "$one" -ef ${name} ]`).join(' || ')
   await runOn(
     server,
-    `cd ${RELEASES}
+    `cd ${root}
     rm -rf unused
     for one in ????????????????; do
-      [ "$one" -ef current ] || [ "$one" -ef previous ] || { mv "$one" unused; rm -rf unused; }
+      ${isKept} || { mv "$one" unused; rm -rf unused; }
     done`,
   )
 }

@@ -1,9 +1,9 @@
 /** Switches one server to a new release, and back if its coordinator does not work. */
 import { basename } from 'node:path'
-import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError } from '@keelson/shared/errors'
 import type { Session } from '../verb/index.ts'
 import { type InspectedServer, inspectServer } from './inspect.ts'
-import { COORDINATOR_DROP_INS, RELEASE_DIRECTORY, UPGRADE_MARK } from './layout.ts'
+import { COORDINATOR_DROP_INS, RELEASE_DIRECTORY, RELEASES, UPGRADE_MARK } from './layout.ts'
 import {
   pruneReleases,
   type Release,
@@ -11,6 +11,7 @@ import {
   selectPreviousRelease,
   selectRelease,
 } from './release.ts'
+import { applyOrRollBack } from './rollback.ts'
 import { installFiles, type Report, runOn } from './server.ts'
 import {
   installCoordinatorUnit,
@@ -83,30 +84,26 @@ export async function upgradeServer(
   if (unverified !== '' && unverified === server.state.release) await selectPreviousRelease(server)
   await installFiles(server, [{ path: UPGRADE_MARK, content: releaseId(release), mode: '644' }])
   await selectRelease(server, release)
-  try {
-    await installUnits(server)
-    await restartAndVerify(session, server, report)
-    const { runningRelease } = await inspectServer(server.host)
-    if (server.role === 'coordinator' && runningRelease !== releaseId(release))
-      throw new KeelsonError('ABORTED', `another systemd drop-in overrides ${DROP_IN}`)
-  } catch (error) {
-    if (session.terminal.signal.aborted) throw error
-    report(server.name, 'rolling back to the previous release')
-    const outcome = await rollBack(session, server, report).then(
-      () => 'and was rolled back',
-      (failure) => `and so did the rollback (${errorChain(failure)})`,
-    )
-    await keepIfSchemaIsNewer(server, release, report).catch(() => undefined)
-    throw new KeelsonError('ABORTED', `the upgrade of ${server.name} failed, ${outcome}`, {
-      details: [
-        errorChain(error),
-        ...KeelsonError.from(error).details,
-        'the remaining servers were not upgraded',
-      ],
-    })
-  }
+  await applyOrRollBack(session.terminal.signal, {
+    subject: server.name,
+    async apply() {
+      await installUnits(server)
+      await restartAndVerify(session, server, report)
+      const { runningRelease } = await inspectServer(server.host)
+      if (server.role === 'coordinator' && runningRelease !== releaseId(release))
+        throw new KeelsonError('ABORTED', `another systemd drop-in overrides ${DROP_IN}`)
+    },
+    async rollBack() {
+      report(server.name, 'rolling back to the previous release')
+      try {
+        await rollBack(session, server, report)
+      } finally {
+        await keepIfSchemaIsNewer(server, release, report).catch(() => undefined)
+      }
+    },
+  })
   await runOn(server, `rm ${UPGRADE_MARK}`)
-  await pruneReleases(server)
+  await pruneReleases(server, RELEASES, ['current', 'previous'])
 }
 
 async function installUnits(server: UpgradeTarget): Promise<void> {

@@ -3,11 +3,13 @@ import { NodePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   deliverRelease,
+  etcdRestartProblems,
   findRelease,
   inParallel,
   naming,
   type Release,
   readReleaseDropIn,
+  refuseProblems,
   releaseFlag,
   restartEtcd,
   runsRelease,
@@ -57,6 +59,7 @@ export const upgrade: Verb = defineVerb({
     const pending = upgradeOrder(servers, plane.status.leader, release)
     for (const server of pending) if (!server.state.isManaged) await readReleaseDropIn(server)
     const members = plane.etcd?.healthy ?? []
+    refuseProblems(etcdRestartProblems(members))
     const outdated = members.filter(({ state }) => state.isEtcdOutdated)
     const { fencers, skippedFencers } = await findOutdatedFencers(session, logins, plane, release)
     const hasAgents = flags.agents && plane.nodes.length > 0
@@ -71,7 +74,8 @@ export const upgrade: Verb = defineVerb({
     const agent = hasAgents ? await findAgent(session, flags.agent) : undefined
     const report = reporter(session)
     await inParallel(pending, (server) => deliver(session, plane, server, release))
-    const backup = pending.length > 0 ? await backUpBefore(session, 'upgrade') : undefined
+    const backup =
+      pending.length + outdated.length > 0 ? await backUpBefore(session, 'upgrade') : undefined
     for (const server of pending) await upgradeServer(session, server, release, report)
     for (const server of outdated) {
       report(server.name, 'restarting etcd')
