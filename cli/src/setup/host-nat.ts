@@ -7,6 +7,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { readSystemdFile, writeRemoteFile } from '../ssh/index.ts'
 
+/** The bridge of the NAT uplink. */
+export const NAT_BRIDGE = 'br-nat'
 /** The host's end of the link, as in keelson-nat.service. */
 export const NAT_INTERFACE = 'keelson-nat'
 /** The end that joins the bridge. */

@@ -24,6 +24,7 @@ import {
   confirmPlan,
   createReport,
   findPackageFiles,
+  NAT_BRIDGE,
   onEachServer,
   openServers,
   type Planned,
@@ -59,7 +60,7 @@ import { createLogins } from '../cluster/lifecycle/index.ts'
 import { AGENT_MACHINE, presenceOf } from '../node/enroll.ts'
 import { withRetries } from './api-session.ts'
 import { type ExistingNodes, extendNatRules, openExistingNodes } from './existing-nodes.ts'
-import { connectBridge, connectNat, NAT_BRIDGE, prepareNat, subnetsOf } from './networks.ts'
+import { connectBridge, connectNat, prepareNat, subnetsOf } from './networks.ts'
 import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
 
 /** What a new node must match. */

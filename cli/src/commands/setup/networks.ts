@@ -18,6 +18,7 @@ import {
   firstHostOf,
   installHostNat,
   linkWith,
+  NAT_BRIDGE,
   NAT_GATEWAY,
   NAT_PORT,
   type NetworkPlan,
@@ -38,8 +39,6 @@ import { DEFAULT_NAME } from './nodes.ts'
 
 const SSH_TIMEOUT_MS = 60_000
 
-/** The bridge of the NAT uplink. */
-export const NAT_BRIDGE = 'br-nat'
 /** The external network of each kind of uplink. */
 export const EXTERNAL_NETWORKS = { nat: 'nat', bridge: 'uplink' } as const
 

@@ -20,6 +20,7 @@ import {
   checkAddresses,
   createReport,
   loginFlags,
+  NAT_BRIDGE,
   onEachServer,
   openServers,
   type Report,
@@ -33,7 +34,7 @@ import { recordNode, removeAgent, removeStateBackups } from '../../ssh/index.ts'
 import { defineVerb, mutationFlags, restArguments, type Session, toggle } from '../../verb/index.ts'
 import { waitForPool } from '../pool/wait.ts'
 import { readCredentials, sessionFor, untilResolved } from './api-session.ts'
-import { EXTERNAL_NETWORKS, NAT_BRIDGE } from './networks.ts'
+import { EXTERNAL_NETWORKS } from './networks.ts'
 import { DEFAULT_NAME } from './nodes.ts'
 import { deleteTestVolume, isTestVolume } from './verify.ts'
 

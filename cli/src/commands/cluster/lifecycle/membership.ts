@@ -38,6 +38,7 @@ import {
   unknownServer,
 } from './leaving.ts'
 import { createLogins, loginFlags } from './logins.ts'
+import { protectFromVms } from './nat-rules.ts'
 import { type NewServer, newServerFlags, openNewServer } from './new-server.ts'
 import { approve, printOutcome, reporter, yesFlag } from './prompts.ts'
 
@@ -72,7 +73,9 @@ export const add: Verb = defineVerb({
     const members = healthy.filter(({ address }) => address !== server.address)
     await checkJoining(plane, members, server)
     if (!(await approve(session, [describeJoining(server)], flags))) return
-    await join(session, members, server, await stageSoftware(session, plane, server, flags.release))
+    const release = await stageSoftware(session, plane, server, flags.release)
+    await protectFromVms(session, logins, plane.nodes, server)
+    await join(session, members, server, release)
     warnOfTwoVoters(session, members.length + 1)
     await printOutcome(session, `${server.role}/${server.name}`, 'added', {
       address: server.address,
@@ -156,6 +159,7 @@ export const replace: Verb = defineVerb({
       return
 
     const release = await stageSoftware(session, plane, server, flags.release)
+    await protectFromVms(session, logins, plane.nodes, server)
     const isInPlace = old?.address === server.address
     if (leavesFirst) {
       // The server's etcd version is known only now.

@@ -11,6 +11,7 @@ import {
   releaseFlag,
 } from '../../../control-plane/index.ts'
 import { duration } from '../../../output/index.ts'
+import { subnetOf } from '../../../setup/index.ts'
 import {
   ensurePackages,
   parseSshAddress,
@@ -39,6 +40,8 @@ export interface NewServerValues {
 export interface NewServer extends InspectedServer {
   readonly url: string
   readonly survey: Survey
+  /** The subnet of its address; absent for IPv6. */
+  readonly ipv4Subnet: string | undefined
 }
 
 const CLOCK_LIMIT_MS = 60_000
@@ -85,7 +88,9 @@ export async function openNewServer(
       `already has this name, and cannot become ${given.name}`,
   ]
   refuseProblems(problems.flatMap((problem) => (problem ? { server: name, text: problem } : [])))
-  return { name, address, host, role: 'coordinator', state, survey, url: sshUrl(ssh) }
+  const cidr = links.split(/\s+/).find((word) => word.startsWith(`${address}/`))
+  const ipv4Subnet = isIP(address) === 4 ? subnetOf(cidr ?? `${address}/32`) : undefined
+  return { name, address, ipv4Subnet, host, role: 'coordinator', state, survey, url: sshUrl(ssh) }
 }
 
 /** Installs etcd and the other Debian packages, if they are missing. */
