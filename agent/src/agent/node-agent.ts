@@ -97,7 +97,8 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     log.warn({ err }, "cannot save the coordinators' addresses"),
   )
   const coordinators = { addressBook, servers: options.servers }
-  const servers = [...options.servers, ...addressBook.learned()]
+  const knownServers = (): readonly string[] => [...options.servers, ...addressBook.learned()]
+  const servers = knownServers()
   const { libvirtUri, vmsDirectory, networksDirectory } = options
   const store = createIdentityStore(dataDirectory, rng)
   const identity = await store.load().catch((error) => {
@@ -182,7 +183,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     itemDrivers: realDrivers({
       node,
       sysroot,
-      servers,
+      servers: knownServers,
       runner,
       dataDirectory,
       deviceDirectory,

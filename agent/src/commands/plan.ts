@@ -45,7 +45,7 @@ export async function runPlanCommand(
   const abilities = { poolKinds, replication: false }
   const survey = createPoolScanner({ driver, clock: systemClock, onLateAnswer: () => undefined })
   await survey.refresh(desired.pools.map((pool) => toPoolConfig(desired, pool)))
-  const node = { sysroot: '/', servers: [], runner, clusterId: () => desired.clusterId }
+  const node = { sysroot: '/', servers: () => [], runner, clusterId: () => desired.clusterId }
   const context = { clock: systemClock, rng: systemRng, wake: () => undefined }
   const items = desired.items?.some(({ kind }) => kind === 'bridge')
     ? await planItems(openBridgeDriver(node, context), desired.items)

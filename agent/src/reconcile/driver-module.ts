@@ -14,8 +14,8 @@ export interface NodeDriverDeps {
   readonly requiresEncryption: () => boolean
   /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
-  /** "host:port" of the coordinators. */
-  readonly servers: readonly string[]
+  /** "host:port" of the coordinators, including those learned since the start. */
+  readonly servers: () => readonly string[]
   readonly runner: CommandRunner
   /** The agent's persistent state. */
   readonly dataDirectory: string

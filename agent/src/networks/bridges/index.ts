@@ -28,7 +28,7 @@ export function openBridgeDriver(
   const parts = { clock, clusterId, rng, runner }
   const links = join(sysroot, 'sys/class/net')
   const tables = join(sysroot, 'proc/net')
-  const readLinks = () => readNodeLinks({ ...parts, links, tables, servers })
+  const readLinks = () => readNodeLinks({ ...parts, links, tables, servers: servers() })
   const socket = join(sysroot, 'run/openvswitch/db.sock')
   const trial = dataDirectory !== undefined && {
     path: join(dataDirectory, 'bridge-trial.json'),

@@ -33,7 +33,7 @@ const { links, path, patienceMs, servers, socket } = options
 const parts = { runner, clock: systemClock, rng: seededRng(1) }
 const create: CreateDriver = ({ wake }) => {
   const readLinks = () => readNodeLinks({ ...parts, links, tables: '/proc/self/net', servers })
-  const trial = { path, servers, patienceMs }
+  const trial = { path, servers: () => servers, patienceMs }
   const driver = createBridgeDriver(
     { ...parts, socket, readLinks, trial, clusterId: () => 'c1' },
     () => wake(),

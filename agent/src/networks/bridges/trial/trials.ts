@@ -27,7 +27,7 @@ export interface TrialDeps {
   /** File for what has to be put back. */
   readonly path: string
   /** "host:port" of the coordinators. */
-  readonly servers: readonly string[]
+  readonly servers: () => readonly string[]
   /** How long a coordinator may take to answer. */
   readonly patienceMs: number
   readonly runner: CommandRunner
@@ -142,7 +142,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
   /** Coordinators on other hosts: a local one stays reachable whatever happens to the links. */
   async function findOthers({ addresses }: NodeLinks): Promise<readonly CoordinatorEndpoint[]> {
     const own = new Set([...addresses.values()].flat())
-    const ends = await resolveCoordinators(servers, clock)
+    const ends = await resolveCoordinators(servers(), clock)
     const others = ends.filter(({ address }) => !own.has(address) && !/^(127\.|::1$)/.test(address))
     if (ends.length > 0 && others.length === 0)
       throw refusal('a trial needs a coordinator on another host to confirm connectivity')
