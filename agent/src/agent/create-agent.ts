@@ -17,7 +17,7 @@ import {
   startSession,
 } from '../connection/session/index.ts'
 import { type Ledger, summarizeStoredState } from '../ledger/index.ts'
-import type { CreateDriver } from '../reconcile/index.ts'
+import type { ClusterView, CreateDriver } from '../reconcile/index.ts'
 import type { PoolKeys } from '../storage/pools/index.ts'
 import {
   type DiskTools,
@@ -26,6 +26,7 @@ import {
   type StorageCapabilities,
   startReconciler,
   toPoolConfig,
+  volumeAccessByName,
 } from '../storage/volumes/index.ts'
 import { deferInventory } from './deferred-inventory.ts'
 import type { InventorySource } from './inventory-source.ts'
@@ -72,6 +73,7 @@ export interface AgentStatus {
 
 /** A running agent. */
 export interface Agent {
+  readonly cluster: Pick<ClusterView, 'isHeard' | 'standings'>
   status(): AgentStatus
   /** The last observed state of a local volume, by name; undefined if there is none. */
   volume(name: string): ObservedReplica | undefined
@@ -96,6 +98,11 @@ export function createAgent(deps: AgentDeps): Agent {
   /** Number of the session that delivered the desired state. */
   let toldBy: number | undefined
 
+  function isCurrent(): boolean {
+    const status = session?.status()
+    return status?.state === 'Active' && status.sessions === toldBy
+  }
+
   const reconciler = startReconciler({
     driver,
     replication,
@@ -105,10 +112,7 @@ export function createAgent(deps: AgentDeps): Agent {
     disks: deps.disks,
     itemDrivers: deps.itemDrivers,
     desired: ledger.current,
-    isCurrent() {
-      const status = session?.status()
-      return status?.state === 'Active' && status.sessions === toldBy
-    },
+    isCurrent,
     recordMade: ledger.recordMade,
     clock,
     rng,
@@ -196,6 +200,11 @@ export function createAgent(deps: AgentDeps): Agent {
         .current()
         ?.replicas.find(({ intent, volume }) => volume === name && intent === 'Present')
       return wanted && reconciler.observed()?.replicas.get(wanted.volumeUid)
+    },
+    cluster: {
+      isHeard: isCurrent,
+      standings: () =>
+        volumeAccessByName(ledger.current(), reconciler.observed()?.replicas ?? new Map()),
     },
     replan: reconciler.replan,
     ended: started.ended,

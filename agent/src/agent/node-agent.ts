@@ -42,7 +42,12 @@ import type { NodePluginOptions } from '../storage/csi/index.ts'
 import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pools/index.ts'
 import { createTlsTransport } from '../storage/transfer/index.ts'
 import { createScreenshotCapture, openConsoles } from '../vms/consoles/index.ts'
-import { createVmUsageSource } from '../vms/index.ts'
+import {
+  createVmUsageSource,
+  KUBEVIRT_WATCHDOG_CAPABILITY,
+  seesPodProcesses,
+  startKubeVirtWatchdog,
+} from '../vms/index.ts'
 import { createSshDialer, sshDialerDepsOf, withSshRelay } from '../vms/ssh/index.ts'
 import { createCrashingRunner } from './crashing-runner.ts'
 import { type Agent, createAgent } from './create-agent.ts'
@@ -154,9 +159,12 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     clock,
     warn: (error) => log.warn({ err: error }, 'cannot serve transfers'),
   })
+  const facts = readNodeFacts(sysroot, replication?.facts)
+  const fencesPods = Boolean(options.csiSocket && replication) && (await seesPodProcesses())
+  const capabilities = facts.capabilities.concat(fencesPods ? KUBEVIRT_WATCHDOG_CAPABILITY : [])
   const agent = createAgent({
     node,
-    facts: { ...readNodeFacts(sysroot, replication?.facts), transferAddress },
+    facts: { ...facts, capabilities, transferAddress },
     transfers,
     ledger: wireguard.ledger,
     driver,
@@ -218,12 +226,22 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     log,
   })
   running = agent
+  const watchdog =
+    fencesPods &&
+    startKubeVirtWatchdog({
+      cluster: agent.cluster,
+      deviceOf: (volume) => agent.volume(volume)?.kernelDevice,
+      clock: createSteadyClock(clock),
+      rng,
+      log,
+    })
   const pods = { node, runner, find: agent.volume, version: AGENT_VERSION, log, rng }
   const kubelet = options.csiSocket && serveKubelet({ ...pods, path: options.csiSocket })
   return {
     ...agent,
     async stop() {
       if (kubelet) await (await kubelet)?.close(PODS_WAIT_MS)
+      if (watchdog) await watchdog.stop()
       await Promise.all([agent.stop(), credentials.stop()])
       await replication?.driver.stop()
       transport.close()

@@ -7,6 +7,11 @@ import type { DriverModule } from '../reconcile/index.ts'
 import { createVmDriver } from './driver.ts'
 import { simulateVms } from './simulated.ts'
 
+export {
+  KUBEVIRT_WATCHDOG_CAPABILITY,
+  seesPodProcesses,
+  startKubeVirtWatchdog,
+} from './kubevirt-watchdog.ts'
 export { createVmUsageSource } from './usage.ts'
 
 /** The driver module for the item kind "machine". */

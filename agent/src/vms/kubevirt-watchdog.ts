@@ -1,0 +1,85 @@
+/**
+ * Self-fencing for KubeVirt VMs. They are not in the node's desired state, so the watchdog finds
+ * them by their disks: it kills each QEMU in a pod that has a volume without quorum open.
+ */
+import { readdir, readFile, readlink, stat } from 'node:fs/promises'
+import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
+import type { ClusterView, Environment } from '../reconcile/index.ts'
+import { WATCHDOG_MS } from './plan-fencing.ts'
+
+/** Tells the coordinator that this node's KubeVirt VMs may fail over on loss of quorum. */
+export const KUBEVIRT_WATCHDOG_CAPABILITY = 'kubevirt-watchdog'
+
+const CHECK_MS = 2_000
+/** The kernel's fixed ID of the initial PID namespace. */
+const HOST_PID_NAMESPACE = 'pid:[4026531836]'
+/** KubeVirt names a domain NAMESPACE_NAME. */
+const KUBEVIRT_DOMAIN = /\0-name\0guest=[a-z0-9-]+_[a-z0-9.-]+,/
+/** The status of a QEMU with a second PID, which it has in its container. */
+const QEMU_IN_POD = /^Name:\tqemu.*\nNSpid:\t\d+\t\d+/s
+
+/** What the watchdog needs. */
+export interface KubeVirtWatchdogOptions extends Pick<Environment, 'clock' | 'log' | 'rng'> {
+  readonly cluster: Pick<ClusterView, 'isHeard' | 'standings'>
+  /** The path of a volume's device, if it has one. */
+  readonly deviceOf: (volume: string) => string | undefined
+}
+
+/** Whether the agent sees the processes of pods, which the watchdog depends on. */
+export async function seesPodProcesses(): Promise<boolean> {
+  return (await readlink('/proc/self/ns/pid').catch(() => '')) === HOST_PID_NAMESPACE
+}
+
+/** Starts the watchdog. It keeps killing, because KubeVirt may restart a VM on this node. */
+export function startKubeVirtWatchdog(options: KubeVirtWatchdogOptions): ReconcileLoop {
+  const { clock, log, rng } = options
+  return startReconcileLoop({
+    name: 'KubeVirt watchdog',
+    clock,
+    rng,
+    periodMs: CHECK_MS,
+    backoff: { initialMs: CHECK_MS, maximumMs: CHECK_MS },
+    pass: createKubeVirtFencer(options),
+    onError: (err) => log.warn({ err }, 'the watchdog failed to kill a KubeVirt VM'),
+  })
+}
+
+/** Returns one pass of the watchdog. */
+export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Promise<void> {
+  const { clock, cluster, deviceOf, log } = options
+  let lostAt = new Map<string, number>()
+  return async () => {
+    const now = clock.now()
+    const lost = [...cluster.standings()].filter(([, { consent }]) => consent === 'Refused')
+    lostAt = new Map(lost.map(([volume]) => [volume, lostAt.get(volume) ?? now]))
+    const overdue = [...lostAt].filter(([, at]) => now - at >= WATCHDOG_MS)
+    if (overdue.length === 0 || cluster.isHeard()) return
+    const devices = await deviceIds(overdue.flatMap(([volume]) => deviceOf(volume) || []))
+    for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger)) {
+      if (!(await isKubeVirtQemu(pid))) continue
+      if (!(await openDevices(pid)).some((device) => devices.includes(device))) continue
+      process.kill(pid, 'SIGKILL')
+      log.warn({ pid }, 'KubeVirt VM killed: this node has neither quorum nor a coordinator')
+    }
+  }
+}
+
+async function isKubeVirtQemu(pid: number): Promise<boolean> {
+  const read = (file: string): Promise<string> =>
+    readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => '')
+  // Unlike the status, the command line of a process that hangs in I/O can block its reader.
+  return QEMU_IN_POD.test(await read('status')) && KUBEVIRT_DOMAIN.test(await read('cmdline'))
+}
+
+async function openDevices(pid: number): Promise<readonly string[]> {
+  const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => [])
+  return deviceIds(descriptors.map((fd) => `/proc/${pid}/fd/${fd}`))
+}
+
+/** A pod has its own device nodes, so devices are compared by type and number. */
+async function deviceIds(paths: readonly string[]): Promise<readonly string[]> {
+  const files = await Promise.all(paths.map((path) => stat(path).catch(() => undefined)))
+  return files.flatMap((file) =>
+    file?.rdev ? `${file.isBlockDevice() ? 'b' : 'c'}${file.rdev}` : [],
+  )
+}
