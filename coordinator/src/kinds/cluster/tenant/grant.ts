@@ -10,6 +10,7 @@ import {
   amountsToResources,
   createDraft,
   type StateView,
+  splitKey,
   unusedNamespaceGrant,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -27,6 +28,12 @@ const OWN_KEYS: ReadonlySet<string> = new Set([
   'networks',
   'outsideAddresses',
 ])
+
+/**
+ * Kubernetes can admit more than its ResourceQuota allows. A surplus pod runs and must be counted,
+ * but a surplus claim uses nothing until it gets a volume, so it must not raise the grant.
+ */
+const CLAIMED_KEYS: ReadonlySet<string> = new Set(['storageBytes', 'classStorageBytes'])
 
 /** What the spec of a namespace's ResourceQuota may say, and what stays granted. */
 interface Granting {
@@ -68,10 +75,11 @@ function grant(
     const had = Math.max(standing.granted.get(key) ?? 0, drawn)
     const left = bound.left + had - needed
     const share = shareOf(state, { key, left, now, owner: bound.tenant, tenant: name })
-    const limit = needed + Math.max(0, Math.min(left, share))
+    const ceiling = CLAIMED_KEYS.has(splitKey(key)[0]) ? had + Math.max(0, bound.left) : Infinity
+    const limit = Math.min(ceiling, needed + Math.max(0, Math.min(left, share)))
     limits.set(key, limit)
     // Without a bound in force the namespace uses what it likes, and that is known.
-    granted.set(key, Math.max(limit, enforced.get(key) ?? 0))
+    granted.set(key, Math.min(ceiling, Math.max(limit, enforced.get(key) ?? 0)))
   }
   return { granted, limits }
 }
