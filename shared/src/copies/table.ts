@@ -61,6 +61,7 @@ export const COPY_RULES = {
     createdAt: RENEW,
     deletionRequestedAt: DROP,
     kubernetes: RENEW,
+    qualifiedName: RENEW,
   },
   VirtualMachineSpec: {
     runPolicy: RENEW,

@@ -47,6 +47,8 @@ export type Reason =
   | 'node-disconnected'
   | 'newer-records'
   | 'outcome-unknown'
+  | 'uid-mismatch'
+  | 'already-applied'
 
 /** What an error may carry besides its message. */
 export interface ErrorOptions {

@@ -47,17 +47,17 @@ export const getNode: Method<{ readonly name?: string }, GetNodeResponse> = {
   answer: () => GetNodeResponseShape,
 }
 
-export const watchNodes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchNodesResponse> = {
+export const watchNodes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchNodesResponse> = {
   path: '/keelson.v1.NodeService/WatchNodes',
   answer: () => WatchNodesResponseShape,
 }
 
-export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string; readonly witness?: boolean }, UpdateNodeResponse> = {
+export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string; readonly witness?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number }, UpdateNodeResponse> = {
   path: '/keelson.v1.NodeService/UpdateNode',
   answer: () => UpdateNodeResponseShape,
 }
 
-export const deleteNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean }, DeleteNodeResponse> = {
+export const deleteNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean; readonly expectedUid?: string }, DeleteNodeResponse> = {
   path: '/keelson.v1.NodeService/DeleteNode',
   answer: () => DeleteNodeResponseShape,
 }
@@ -77,7 +77,7 @@ export const getReadings: Method<{ readonly node?: string; readonly nameFilter?:
   answer: () => GetReadingsResponseShape,
 }
 
-export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number; readonly keepReplicas?: boolean; readonly maintenanceSeconds?: number }, DrainNodeResponse> = {
+export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number; readonly keepReplicas?: boolean; readonly maintenanceSeconds?: number; readonly expectedUid?: string }, DrainNodeResponse> = {
   path: '/keelson.v1.NodeService/DrainNode',
   answer: () => DrainNodeResponseShape,
 }
@@ -92,12 +92,12 @@ export const reportPodUse: Method<{ readonly name?: string; readonly podUse?: ob
   answer: () => ReportPodUseResponseShape,
 }
 
-export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly leaveVms?: boolean }, RestoreNodeResponse> = {
+export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly leaveVms?: boolean; readonly expectedUid?: string }, RestoreNodeResponse> = {
   path: '/keelson.v1.NodeService/RestoreNode',
   answer: () => RestoreNodeResponseShape,
 }
 
-export const confirmNodeOff: Method<{ readonly name?: string; readonly reason?: string; readonly dryRun?: boolean }, ConfirmNodeOffResponse> = {
+export const confirmNodeOff: Method<{ readonly name?: string; readonly reason?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, ConfirmNodeOffResponse> = {
   path: '/keelson.v1.NodeService/ConfirmNodeOff',
   answer: () => ConfirmNodeOffResponseShape,
 }
@@ -107,7 +107,7 @@ export const checkNodePower: Method<{ readonly name?: string }, CheckNodePowerRe
   answer: () => CheckNodePowerResponseShape,
 }
 
-export const setNodePower: Method<{ readonly name?: string; readonly action?: model.NodePowerAction; readonly force?: boolean; readonly dryRun?: boolean }, SetNodePowerResponse> = {
+export const setNodePower: Method<{ readonly name?: string; readonly action?: model.NodePowerAction; readonly force?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string }, SetNodePowerResponse> = {
   path: '/keelson.v1.NodeService/SetNodePower',
   answer: () => SetNodePowerResponseShape,
 }
@@ -137,12 +137,12 @@ export const getStoragePool: Method<{ readonly name?: string; readonly node?: st
   answer: () => GetStoragePoolResponseShape,
 }
 
-export const watchStoragePools: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchStoragePoolsResponse> = {
+export const watchStoragePools: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchStoragePoolsResponse> = {
   path: '/keelson.v1.StoragePoolService/WatchStoragePools',
   answer: () => WatchStoragePoolsResponseShape,
 }
 
-export const restoreStoragePool: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean }, RestoreStoragePoolResponse> = {
+export const restoreStoragePool: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, RestoreStoragePoolResponse> = {
   path: '/keelson.v1.StoragePoolService/RestoreStoragePool',
   answer: () => RestoreStoragePoolResponseShape,
 }
@@ -157,7 +157,7 @@ export const unlockStoragePool: Method<{ readonly name?: string; readonly node?:
   answer: () => UnlockStoragePoolResponseShape,
 }
 
-export const deleteStoragePool: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean }, DeleteStoragePoolResponse> = {
+export const deleteStoragePool: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean; readonly expectedUid?: string }, DeleteStoragePoolResponse> = {
   path: '/keelson.v1.StoragePoolService/DeleteStoragePool',
   answer: () => DeleteStoragePoolResponseShape,
 }
@@ -167,7 +167,7 @@ export const createStorageClass: Method<{ readonly name?: string; readonly spec?
   answer: () => CreateStorageClassResponseShape,
 }
 
-export const updateStorageClass: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateStorageClassResponse> = {
+export const updateStorageClass: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateStorageClassResponse> = {
   path: '/keelson.v1.StorageClassService/UpdateStorageClass',
   answer: () => UpdateStorageClassResponseShape,
 }
@@ -182,12 +182,12 @@ export const getStorageClass: Method<{ readonly name?: string }, GetStorageClass
   answer: () => GetStorageClassResponseShape,
 }
 
-export const watchStorageClasses: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchStorageClassesResponse> = {
+export const watchStorageClasses: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchStorageClassesResponse> = {
   path: '/keelson.v1.StorageClassService/WatchStorageClasses',
   answer: () => WatchStorageClassesResponseShape,
 }
 
-export const deleteStorageClass: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteStorageClassResponse> = {
+export const deleteStorageClass: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteStorageClassResponse> = {
   path: '/keelson.v1.StorageClassService/DeleteStorageClass',
   answer: () => DeleteStorageClassResponseShape,
 }
@@ -212,57 +212,57 @@ export const getVolume: Method<{ readonly name?: string }, GetVolumeResponse> = 
   answer: () => GetVolumeResponseShape,
 }
 
-export const watchVolumes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly name?: string }, WatchVolumesResponse> = {
+export const watchVolumes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly name?: string; readonly includeComputed?: boolean }, WatchVolumesResponse> = {
   path: '/keelson.v1.VolumeService/WatchVolumes',
   answer: () => WatchVolumesResponseShape,
 }
 
-export const resizeVolume: Method<{ readonly name?: string; readonly sizeBytes?: number; readonly dryRun?: boolean }, ResizeVolumeResponse> = {
+export const resizeVolume: Method<{ readonly name?: string; readonly sizeBytes?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number }, ResizeVolumeResponse> = {
   path: '/keelson.v1.VolumeService/ResizeVolume',
   answer: () => ResizeVolumeResponseShape,
 }
 
-export const moveReplica: Method<{ readonly volume?: string; readonly fromNode?: string; readonly toNode?: string; readonly toPool?: string; readonly dryRun?: boolean; readonly requireDetached?: boolean }, MoveReplicaResponse> = {
+export const moveReplica: Method<{ readonly volume?: string; readonly fromNode?: string; readonly toNode?: string; readonly toPool?: string; readonly dryRun?: boolean; readonly requireDetached?: boolean; readonly expectedUid?: string }, MoveReplicaResponse> = {
   path: '/keelson.v1.VolumeService/MoveReplica',
   answer: () => MoveReplicaResponseShape,
 }
 
-export const deleteVolume: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteVolumeResponse> = {
+export const deleteVolume: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteVolumeResponse> = {
   path: '/keelson.v1.VolumeService/DeleteVolume',
   answer: () => DeleteVolumeResponseShape,
 }
 
-export const attachVolume: Method<{ readonly volume?: string; readonly node?: string; readonly sharedMs?: number; readonly force?: boolean; readonly dryRun?: boolean }, AttachVolumeResponse> = {
+export const attachVolume: Method<{ readonly volume?: string; readonly node?: string; readonly sharedMs?: number; readonly force?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string }, AttachVolumeResponse> = {
   path: '/keelson.v1.VolumeService/AttachVolume',
   answer: () => AttachVolumeResponseShape,
 }
 
-export const detachVolume: Method<{ readonly volume?: string; readonly node?: string; readonly dryRun?: boolean }, DetachVolumeResponse> = {
+export const detachVolume: Method<{ readonly volume?: string; readonly node?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DetachVolumeResponse> = {
   path: '/keelson.v1.VolumeService/DetachVolume',
   answer: () => DetachVolumeResponseShape,
 }
 
-export const addReplica: Method<{ readonly volume?: string; readonly node?: string; readonly pool?: string; readonly dryRun?: boolean }, AddReplicaResponse> = {
+export const addReplica: Method<{ readonly volume?: string; readonly node?: string; readonly pool?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, AddReplicaResponse> = {
   path: '/keelson.v1.VolumeService/AddReplica',
   answer: () => AddReplicaResponseShape,
 }
 
-export const removeReplica: Method<{ readonly volume?: string; readonly node?: string; readonly dryRun?: boolean }, RemoveReplicaResponse> = {
+export const removeReplica: Method<{ readonly volume?: string; readonly node?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, RemoveReplicaResponse> = {
   path: '/keelson.v1.VolumeService/RemoveReplica',
   answer: () => RemoveReplicaResponseShape,
 }
 
-export const verifyVolume: Method<{ readonly volume?: string; readonly dryRun?: boolean }, VerifyVolumeResponse> = {
+export const verifyVolume: Method<{ readonly volume?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, VerifyVolumeResponse> = {
   path: '/keelson.v1.VolumeService/VerifyVolume',
   answer: () => VerifyVolumeResponseShape,
 }
 
-export const resolveSplitBrain: Method<{ readonly volume?: string; readonly discardNode?: string; readonly dryRun?: boolean }, ResolveSplitBrainResponse> = {
+export const resolveSplitBrain: Method<{ readonly volume?: string; readonly discardNode?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, ResolveSplitBrainResponse> = {
   path: '/keelson.v1.VolumeService/ResolveSplitBrain',
   answer: () => ResolveSplitBrainResponseShape,
 }
 
-export const cloneVolume: Method<{ readonly volume?: string; readonly name?: string; readonly sizeBytes?: number; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly storageClass?: string; readonly replicas?: number; readonly tenant?: string; readonly kubernetes?: object }, CloneVolumeResponse> = {
+export const cloneVolume: Method<{ readonly volume?: string; readonly name?: string; readonly sizeBytes?: number; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly storageClass?: string; readonly replicas?: number; readonly tenant?: string; readonly kubernetes?: object; readonly expectedUid?: string }, CloneVolumeResponse> = {
   path: '/keelson.v1.VolumeService/CloneVolume',
   answer: () => CloneVolumeResponseShape,
 }
@@ -272,7 +272,7 @@ export const exportVolume: Method<{ readonly name?: string }, ExportVolumeRespon
   answer: () => ExportVolumeResponseShape,
 }
 
-export const protectVolume: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean }, ProtectVolumeResponse> = {
+export const protectVolume: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number }, ProtectVolumeResponse> = {
   path: '/keelson.v1.VolumeService/ProtectVolume',
   answer: () => ProtectVolumeResponseShape,
 }
@@ -292,17 +292,17 @@ export const getSnapshot: Method<{ readonly name?: string }, GetSnapshotResponse
   answer: () => GetSnapshotResponseShape,
 }
 
-export const watchSnapshots: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchSnapshotsResponse> = {
+export const watchSnapshots: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchSnapshotsResponse> = {
   path: '/keelson.v1.SnapshotService/WatchSnapshots',
   answer: () => WatchSnapshotsResponseShape,
 }
 
-export const restoreSnapshot: Method<{ readonly snapshot?: string; readonly volume?: string; readonly sizeBytes?: number; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly storageClass?: string; readonly replicas?: number; readonly tenant?: string; readonly kubernetes?: object; readonly deletionProtection?: boolean }, RestoreSnapshotResponse> = {
+export const restoreSnapshot: Method<{ readonly snapshot?: string; readonly volume?: string; readonly sizeBytes?: number; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly storageClass?: string; readonly replicas?: number; readonly tenant?: string; readonly kubernetes?: object; readonly deletionProtection?: boolean; readonly expectedUid?: string }, RestoreSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/RestoreSnapshot',
   answer: () => RestoreSnapshotResponseShape,
 }
 
-export const deleteSnapshot: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteSnapshotResponse> = {
+export const deleteSnapshot: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/DeleteSnapshot',
   answer: () => DeleteSnapshotResponseShape,
 }
@@ -312,7 +312,7 @@ export const createSnapshotGroup: Method<{ readonly name?: string; readonly volu
   answer: () => CreateSnapshotGroupResponseShape,
 }
 
-export const rollbackSnapshot: Method<{ readonly snapshot?: string; readonly dryRun?: boolean; readonly requestId?: string }, RollbackSnapshotResponse> = {
+export const rollbackSnapshot: Method<{ readonly snapshot?: string; readonly dryRun?: boolean; readonly requestId?: string; readonly expectedUid?: string }, RollbackSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/RollbackSnapshot',
   answer: () => RollbackSnapshotResponseShape,
 }
@@ -382,32 +382,32 @@ export const getVirtualMachine: Method<{ readonly name?: string }, GetVirtualMac
   answer: () => GetVirtualMachineResponseShape,
 }
 
-export const watchVirtualMachines: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly name?: string }, WatchVirtualMachinesResponse> = {
+export const watchVirtualMachines: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly name?: string; readonly includeComputed?: boolean }, WatchVirtualMachinesResponse> = {
   path: '/keelson.v1.VirtualMachineService/WatchVirtualMachines',
   answer: () => WatchVirtualMachinesResponseShape,
 }
 
-export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object; readonly graceSeconds?: number }, UpdateVirtualMachineResponse> = {
+export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object; readonly graceSeconds?: number; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/UpdateVirtualMachine',
   answer: () => UpdateVirtualMachineResponseShape,
 }
 
-export const powerVirtualMachine: Method<{ readonly name?: string; readonly action?: model.PowerAction; readonly seenStarts?: number; readonly graceSeconds?: number; readonly dryRun?: boolean }, PowerVirtualMachineResponse> = {
+export const powerVirtualMachine: Method<{ readonly name?: string; readonly action?: model.PowerAction; readonly seenStarts?: number; readonly graceSeconds?: number; readonly dryRun?: boolean; readonly expectedUid?: string }, PowerVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/PowerVirtualMachine',
   answer: () => PowerVirtualMachineResponseShape,
 }
 
-export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean }, MoveVirtualMachineResponse> = {
+export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string }, MoveVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/MoveVirtualMachine',
   answer: () => MoveVirtualMachineResponseShape,
 }
 
-export const deleteVirtualMachine: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly keepVolumes?: boolean; readonly force?: boolean }, DeleteVirtualMachineResponse> = {
+export const deleteVirtualMachine: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly keepVolumes?: boolean; readonly force?: boolean; readonly expectedUid?: string }, DeleteVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/DeleteVirtualMachine',
   answer: () => DeleteVirtualMachineResponseShape,
 }
 
-export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean; readonly requestId?: string }, RollbackVirtualMachineResponse> = {
+export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean; readonly requestId?: string; readonly expectedUid?: string }, RollbackVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/RollbackVirtualMachine',
   answer: () => RollbackVirtualMachineResponseShape,
 }
@@ -417,7 +417,7 @@ export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; rea
   answer: () => CloneVirtualMachineResponseShape,
 }
 
-export const protectVirtualMachine: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean }, ProtectVirtualMachineResponse> = {
+export const protectVirtualMachine: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number }, ProtectVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/ProtectVirtualMachine',
   answer: () => ProtectVirtualMachineResponseShape,
 }
@@ -467,22 +467,22 @@ export const getBackup: Method<{ readonly name?: string }, GetBackupResponse> = 
   answer: () => GetBackupResponseShape,
 }
 
-export const watchBackups: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchBackupsResponse> = {
+export const watchBackups: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchBackupsResponse> = {
   path: '/keelson.v1.BackupService/WatchBackups',
   answer: () => WatchBackupsResponseShape,
 }
 
-export const restoreBackup: Method<{ readonly backup?: string; readonly name?: string; readonly disk?: string; readonly storageClass?: string; readonly pool?: string; readonly replicas?: number; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, RestoreBackupResponse> = {
+export const restoreBackup: Method<{ readonly backup?: string; readonly name?: string; readonly disk?: string; readonly storageClass?: string; readonly pool?: string; readonly replicas?: number; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly expectedUid?: string }, RestoreBackupResponse> = {
   path: '/keelson.v1.BackupService/RestoreBackup',
   answer: () => RestoreBackupResponseShape,
 }
 
-export const verifyBackup: Method<{ readonly name?: string }, VerifyBackupResponse> = {
+export const verifyBackup: Method<{ readonly name?: string; readonly expectedUid?: string }, VerifyBackupResponse> = {
   path: '/keelson.v1.BackupService/VerifyBackup',
   answer: () => VerifyBackupResponseShape,
 }
 
-export const deleteBackup: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteBackupResponse> = {
+export const deleteBackup: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteBackupResponse> = {
   path: '/keelson.v1.BackupService/DeleteBackup',
   answer: () => DeleteBackupResponseShape,
 }
@@ -492,17 +492,17 @@ export const createBackupTarget: Method<{ readonly name?: string; readonly spec?
   answer: () => CreateBackupTargetResponseShape,
 }
 
-export const updateBackupTarget: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateBackupTargetResponse> = {
+export const updateBackupTarget: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateBackupTargetResponse> = {
   path: '/keelson.v1.BackupTargetService/UpdateBackupTarget',
   answer: () => UpdateBackupTargetResponseShape,
 }
 
-export const setBackupTargetSecrets: Method<{ readonly name?: string; readonly recoveryKey?: string; readonly accessKeyId?: string; readonly secretAccessKey?: string; readonly dryRun?: boolean }, SetBackupTargetSecretsResponse> = {
+export const setBackupTargetSecrets: Method<{ readonly name?: string; readonly recoveryKey?: string; readonly accessKeyId?: string; readonly secretAccessKey?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, SetBackupTargetSecretsResponse> = {
   path: '/keelson.v1.BackupTargetService/SetBackupTargetSecrets',
   answer: () => SetBackupTargetSecretsResponseShape,
 }
 
-export const scanBackupTarget: Method<{ readonly name?: string; readonly readData?: boolean; readonly takeOver?: boolean }, ScanBackupTargetResponse> = {
+export const scanBackupTarget: Method<{ readonly name?: string; readonly readData?: boolean; readonly takeOver?: boolean; readonly expectedUid?: string }, ScanBackupTargetResponse> = {
   path: '/keelson.v1.BackupTargetService/ScanBackupTarget',
   answer: () => ScanBackupTargetResponseShape,
 }
@@ -517,12 +517,12 @@ export const getBackupTarget: Method<{ readonly name?: string }, GetBackupTarget
   answer: () => GetBackupTargetResponseShape,
 }
 
-export const watchBackupTargets: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchBackupTargetsResponse> = {
+export const watchBackupTargets: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchBackupTargetsResponse> = {
   path: '/keelson.v1.BackupTargetService/WatchBackupTargets',
   answer: () => WatchBackupTargetsResponseShape,
 }
 
-export const deleteBackupTarget: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteBackupTargetResponse> = {
+export const deleteBackupTarget: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteBackupTargetResponse> = {
   path: '/keelson.v1.BackupTargetService/DeleteBackupTarget',
   answer: () => DeleteBackupTargetResponseShape,
 }
@@ -532,7 +532,7 @@ export const createBridge: Method<{ readonly name?: string; readonly spec?: obje
   answer: () => CreateBridgeResponseShape,
 }
 
-export const updateBridge: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateBridgeResponse> = {
+export const updateBridge: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateBridgeResponse> = {
   path: '/keelson.v1.BridgeService/UpdateBridge',
   answer: () => UpdateBridgeResponseShape,
 }
@@ -547,12 +547,12 @@ export const getBridge: Method<{ readonly name?: string; readonly node?: string 
   answer: () => GetBridgeResponseShape,
 }
 
-export const watchBridges: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchBridgesResponse> = {
+export const watchBridges: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchBridgesResponse> = {
   path: '/keelson.v1.BridgeService/WatchBridges',
   answer: () => WatchBridgesResponseShape,
 }
 
-export const deleteBridge: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean }, DeleteBridgeResponse> = {
+export const deleteBridge: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteBridgeResponse> = {
   path: '/keelson.v1.BridgeService/DeleteBridge',
   answer: () => DeleteBridgeResponseShape,
 }
@@ -562,7 +562,7 @@ export const createSchedule: Method<{ readonly name?: string; readonly spec?: ob
   answer: () => CreateScheduleResponseShape,
 }
 
-export const updateSchedule: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateScheduleResponse> = {
+export const updateSchedule: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateScheduleResponse> = {
   path: '/keelson.v1.ScheduleService/UpdateSchedule',
   answer: () => UpdateScheduleResponseShape,
 }
@@ -577,12 +577,12 @@ export const getSchedule: Method<{ readonly name?: string }, GetScheduleResponse
   answer: () => GetScheduleResponseShape,
 }
 
-export const watchSchedules: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchSchedulesResponse> = {
+export const watchSchedules: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchSchedulesResponse> = {
   path: '/keelson.v1.ScheduleService/WatchSchedules',
   answer: () => WatchSchedulesResponseShape,
 }
 
-export const runSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly releaseHeld?: boolean }, RunScheduleResponse> = {
+export const runSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly releaseHeld?: boolean; readonly expectedUid?: string }, RunScheduleResponse> = {
   path: '/keelson.v1.ScheduleService/RunSchedule',
   answer: () => RunScheduleResponseShape,
 }
@@ -592,7 +592,7 @@ export const listBackupCoverage: Method<{ readonly labelSelector?: string; reado
   answer: () => ListBackupCoverageResponseShape,
 }
 
-export const deleteSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteScheduleResponse> = {
+export const deleteSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteScheduleResponse> = {
   path: '/keelson.v1.ScheduleService/DeleteSchedule',
   answer: () => DeleteScheduleResponseShape,
 }
@@ -787,7 +787,7 @@ export const createHardwareProfile: Method<{ readonly name?: string; readonly sp
   answer: () => CreateHardwareProfileResponseShape,
 }
 
-export const updateHardwareProfile: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateHardwareProfileResponse> = {
+export const updateHardwareProfile: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateHardwareProfileResponse> = {
   path: '/keelson.v1.HardwareProfileService/UpdateHardwareProfile',
   answer: () => UpdateHardwareProfileResponseShape,
 }
@@ -802,12 +802,12 @@ export const getHardwareProfile: Method<{ readonly name?: string }, GetHardwareP
   answer: () => GetHardwareProfileResponseShape,
 }
 
-export const watchHardwareProfiles: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchHardwareProfilesResponse> = {
+export const watchHardwareProfiles: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchHardwareProfilesResponse> = {
   path: '/keelson.v1.HardwareProfileService/WatchHardwareProfiles',
   answer: () => WatchHardwareProfilesResponseShape,
 }
 
-export const deleteHardwareProfile: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteHardwareProfileResponse> = {
+export const deleteHardwareProfile: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteHardwareProfileResponse> = {
   path: '/keelson.v1.HardwareProfileService/DeleteHardwareProfile',
   answer: () => DeleteHardwareProfileResponseShape,
 }
@@ -832,12 +832,12 @@ export const getImage: Method<{ readonly name?: string }, GetImageResponse> = {
   answer: () => GetImageResponseShape,
 }
 
-export const watchImages: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchImagesResponse> = {
+export const watchImages: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchImagesResponse> = {
   path: '/keelson.v1.ImageService/WatchImages',
   answer: () => WatchImagesResponseShape,
 }
 
-export const deleteImage: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteImageResponse> = {
+export const deleteImage: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteImageResponse> = {
   path: '/keelson.v1.ImageService/DeleteImage',
   answer: () => DeleteImageResponseShape,
 }
@@ -847,7 +847,7 @@ export const createSecurityGroup: Method<{ readonly name?: string; readonly spec
   answer: () => CreateSecurityGroupResponseShape,
 }
 
-export const updateSecurityGroup: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateSecurityGroupResponse> = {
+export const updateSecurityGroup: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateSecurityGroupResponse> = {
   path: '/keelson.v1.SecurityGroupService/UpdateSecurityGroup',
   answer: () => UpdateSecurityGroupResponseShape,
 }
@@ -862,12 +862,12 @@ export const getSecurityGroup: Method<{ readonly name?: string }, GetSecurityGro
   answer: () => GetSecurityGroupResponseShape,
 }
 
-export const watchSecurityGroups: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchSecurityGroupsResponse> = {
+export const watchSecurityGroups: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchSecurityGroupsResponse> = {
   path: '/keelson.v1.SecurityGroupService/WatchSecurityGroups',
   answer: () => WatchSecurityGroupsResponseShape,
 }
 
-export const deleteSecurityGroup: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteSecurityGroupResponse> = {
+export const deleteSecurityGroup: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteSecurityGroupResponse> = {
   path: '/keelson.v1.SecurityGroupService/DeleteSecurityGroup',
   answer: () => DeleteSecurityGroupResponseShape,
 }
@@ -877,7 +877,7 @@ export const createLoadBalancer: Method<{ readonly name?: string; readonly spec?
   answer: () => CreateLoadBalancerResponseShape,
 }
 
-export const updateLoadBalancer: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateLoadBalancerResponse> = {
+export const updateLoadBalancer: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateLoadBalancerResponse> = {
   path: '/keelson.v1.LoadBalancerService/UpdateLoadBalancer',
   answer: () => UpdateLoadBalancerResponseShape,
 }
@@ -892,12 +892,12 @@ export const getLoadBalancer: Method<{ readonly name?: string }, GetLoadBalancer
   answer: () => GetLoadBalancerResponseShape,
 }
 
-export const watchLoadBalancers: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchLoadBalancersResponse> = {
+export const watchLoadBalancers: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchLoadBalancersResponse> = {
   path: '/keelson.v1.LoadBalancerService/WatchLoadBalancers',
   answer: () => WatchLoadBalancersResponseShape,
 }
 
-export const deleteLoadBalancer: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteLoadBalancerResponse> = {
+export const deleteLoadBalancer: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteLoadBalancerResponse> = {
   path: '/keelson.v1.LoadBalancerService/DeleteLoadBalancer',
   answer: () => DeleteLoadBalancerResponseShape,
 }
@@ -917,17 +917,17 @@ export const getNetwork: Method<{ readonly name?: string }, GetNetworkResponse> 
   answer: () => GetNetworkResponseShape,
 }
 
-export const watchNetworks: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchNetworksResponse> = {
+export const watchNetworks: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchNetworksResponse> = {
   path: '/keelson.v1.NetworkService/WatchNetworks',
   answer: () => WatchNetworksResponseShape,
 }
 
-export const updateNetwork: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateNetworkResponse> = {
+export const updateNetwork: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateNetworkResponse> = {
   path: '/keelson.v1.NetworkService/UpdateNetwork',
   answer: () => UpdateNetworkResponseShape,
 }
 
-export const deleteNetwork: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteNetworkResponse> = {
+export const deleteNetwork: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteNetworkResponse> = {
   path: '/keelson.v1.NetworkService/DeleteNetwork',
   answer: () => DeleteNetworkResponseShape,
 }
@@ -992,7 +992,7 @@ export const getOperation: Method<{ readonly name?: string }, GetOperationRespon
   answer: () => GetOperationResponseShape,
 }
 
-export const watchOperations: Method<{ readonly resourceVersion?: number; readonly name?: string }, WatchOperationsResponse> = {
+export const watchOperations: Method<{ readonly resourceVersion?: number; readonly name?: string; readonly includeComputed?: boolean }, WatchOperationsResponse> = {
   path: '/keelson.v1.OperationService/WatchOperations',
   answer: () => WatchOperationsResponseShape,
 }
@@ -1062,7 +1062,7 @@ export const setPolicy: Method<{ readonly policy?: object; readonly expectedVers
   answer: () => SetPolicyResponseShape,
 }
 
-export const updateLabels: Method<{ readonly kind?: string; readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateLabelsResponse> = {
+export const updateLabels: Method<{ readonly kind?: string; readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string }, UpdateLabelsResponse> = {
   path: '/keelson.v1.ResourceService/UpdateLabels',
   answer: () => UpdateLabelsResponseShape,
 }
@@ -1087,7 +1087,7 @@ export const createRouter: Method<{ readonly name?: string; readonly spec?: obje
   answer: () => CreateRouterResponseShape,
 }
 
-export const updateRouter: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateRouterResponse> = {
+export const updateRouter: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateRouterResponse> = {
   path: '/keelson.v1.RouterService/UpdateRouter',
   answer: () => UpdateRouterResponseShape,
 }
@@ -1102,12 +1102,12 @@ export const getRouter: Method<{ readonly name?: string }, GetRouterResponse> = 
   answer: () => GetRouterResponseShape,
 }
 
-export const watchRouters: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchRoutersResponse> = {
+export const watchRouters: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchRoutersResponse> = {
   path: '/keelson.v1.RouterService/WatchRouters',
   answer: () => WatchRoutersResponseShape,
 }
 
-export const deleteRouter: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteRouterResponse> = {
+export const deleteRouter: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteRouterResponse> = {
   path: '/keelson.v1.RouterService/DeleteRouter',
   answer: () => DeleteRouterResponseShape,
 }
@@ -1132,7 +1132,7 @@ export const createSshKey: Method<{ readonly name?: string; readonly spec?: obje
   answer: () => CreateSshKeyResponseShape,
 }
 
-export const updateSshKey: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateSshKeyResponse> = {
+export const updateSshKey: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateSshKeyResponse> = {
   path: '/keelson.v1.SshKeyService/UpdateSshKey',
   answer: () => UpdateSshKeyResponseShape,
 }
@@ -1147,12 +1147,12 @@ export const getSshKey: Method<{ readonly name?: string }, GetSshKeyResponse> = 
   answer: () => GetSshKeyResponseShape,
 }
 
-export const watchSshKeys: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchSshKeysResponse> = {
+export const watchSshKeys: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchSshKeysResponse> = {
   path: '/keelson.v1.SshKeyService/WatchSshKeys',
   answer: () => WatchSshKeysResponseShape,
 }
 
-export const deleteSshKey: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteSshKeyResponse> = {
+export const deleteSshKey: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteSshKeyResponse> = {
   path: '/keelson.v1.SshKeyService/DeleteSshKey',
   answer: () => DeleteSshKeyResponseShape,
 }
@@ -1172,17 +1172,17 @@ export const getTenant: Method<{ readonly name?: string }, GetTenantResponse> = 
   answer: () => GetTenantResponseShape,
 }
 
-export const watchTenants: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchTenantsResponse> = {
+export const watchTenants: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchTenantsResponse> = {
   path: '/keelson.v1.TenantService/WatchTenants',
   answer: () => WatchTenantsResponseShape,
 }
 
-export const updateTenant: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly kubernetes?: object }, UpdateTenantResponse> = {
+export const updateTenant: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly kubernetes?: object; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateTenantResponse> = {
   path: '/keelson.v1.TenantService/UpdateTenant',
   answer: () => UpdateTenantResponseShape,
 }
 
-export const deleteTenant: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly force?: boolean }, DeleteTenantResponse> = {
+export const deleteTenant: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly force?: boolean; readonly expectedUid?: string }, DeleteTenantResponse> = {
   path: '/keelson.v1.TenantService/DeleteTenant',
   answer: () => DeleteTenantResponseShape,
 }
@@ -1212,12 +1212,12 @@ export const getVmSnapshot: Method<{ readonly name?: string }, GetVmSnapshotResp
   answer: () => GetVmSnapshotResponseShape,
 }
 
-export const watchVmSnapshots: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchVmSnapshotsResponse> = {
+export const watchVmSnapshots: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchVmSnapshotsResponse> = {
   path: '/keelson.v1.VmSnapshotService/WatchVmSnapshots',
   answer: () => WatchVmSnapshotsResponseShape,
 }
 
-export const deleteVmSnapshot: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteVmSnapshotResponse> = {
+export const deleteVmSnapshot: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteVmSnapshotResponse> = {
   path: '/keelson.v1.VmSnapshotService/DeleteVmSnapshot',
   answer: () => DeleteVmSnapshotResponseShape,
 }
@@ -2524,6 +2524,7 @@ const ObjectMetaShape: Shape = {
   createdAt: TIME,
   deletionRequestedAt: { maybe: TIME },
   kubernetes: { maybe: () => KubernetesObjectShape },
+  qualifiedName: { maybe: '' },
 }
 
 const KubernetesObjectShape: Shape = {

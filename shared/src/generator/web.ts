@@ -79,6 +79,7 @@ function interfaceOf(message: DescMessage): string {
 /** All of a request may be left out; what is in its messages only the server checks. */
 function questionOf({ fields }: DescMessage): string {
   const rows = fields.map((field) => {
+    if (field.message?.name === 'FieldMask') return `readonly ${field.localName}?: string`
     const isObject = field.message && !isTime(field.message)
     return `readonly ${field.localName}?: ${isObject ? listed(field, 'object') : typeIn(field)}`
   })

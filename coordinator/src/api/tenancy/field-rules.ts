@@ -45,7 +45,7 @@ import { VM_SNAPSHOTS } from './vm-snapshot-rules.ts'
 /** Rules by message name and field name. */
 export type FieldRules = FieldTable<FieldRule>
 
-/** Labels, filters and paging, which mean the same in every request. */
+/** Labels, filters, paging and preconditions, which mean the same in every request. */
 export const PLAIN_FIELDS: ReadonlySet<string> = new Set([
   'labels',
   'setLabels',
@@ -55,6 +55,8 @@ export const PLAIN_FIELDS: ReadonlySet<string> = new Set([
   'where',
   'orderBy',
   'pageToken',
+  'expectedUid',
+  'updateMask',
 ])
 
 const node = reserved("cannot choose nodes, or change an administrator's choice")

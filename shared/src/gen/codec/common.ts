@@ -24,6 +24,7 @@ export const objectMetaCodec = to.record<pb.ObjectMeta, model.ObjectMeta>({
   createdAt: to.time,
   deletionRequestedAt: to.optional(to.time),
   kubernetes: to.optional(kubernetesObjectCodec),
+  qualifiedName: to.optional(to.text),
 })
 
 export const conditionCodec = to.record<pb.Condition, model.Condition>({

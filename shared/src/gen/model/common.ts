@@ -45,6 +45,12 @@ export interface ObjectMeta {
   readonly deletionRequestedAt?: number
   /** Kubernetes object that manages the resource's spec; absent if it is managed through this API. */
   readonly kubernetes?: KubernetesObject
+  /**
+   * The name to store: requests accept it, and its meaning does not depend on other resources. It
+   * is "tenant/name", or "/name" without a tenant, for kinds that tenants can own, "node/name" for
+   * pools and bridges, and otherwise the name. Output only.
+   */
+  readonly qualifiedName?: string
 }
 
 /** One observed fact about a resource, as in Kubernetes. */

@@ -243,6 +243,8 @@ export interface RestoreBackupRequest {
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the backup has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 export interface RestoreBackupRequest_LabelsEntry {
@@ -270,6 +272,8 @@ export interface RestoreBackupResponse {
 export interface VerifyBackupRequest {
   /** Resource name. */
   name: string;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The running verification. */
@@ -336,6 +340,8 @@ export interface WatchBackupsRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -356,6 +362,8 @@ export interface DeleteBackupRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The deleted resource. */
@@ -1393,6 +1401,7 @@ function createBaseRestoreBackupRequest(): RestoreBackupRequest {
     start: false,
     labels: {},
     dryRun: false,
+    expectedUid: undefined,
   };
 }
 
@@ -1424,6 +1433,9 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
     });
     if (message.dryRun !== false) {
       writer.uint32(72).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(82).string(message.expectedUid);
     }
     return writer;
   },
@@ -1516,6 +1528,14 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1560,6 +1580,11 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -1598,6 +1623,9 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -1623,6 +1651,7 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
       {},
     );
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -1842,13 +1871,16 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
 };
 
 function createBaseVerifyBackupRequest(): VerifyBackupRequest {
-  return { name: "" };
+  return { name: "", expectedUid: undefined };
 }
 
 export const VerifyBackupRequest: MessageFns<VerifyBackupRequest> = {
   encode(message: VerifyBackupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(18).string(message.expectedUid);
     }
     return writer;
   },
@@ -1874,6 +1906,14 @@ export const VerifyBackupRequest: MessageFns<VerifyBackupRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1887,13 +1927,23 @@ export const VerifyBackupRequest: MessageFns<VerifyBackupRequest> = {
   },
 
   fromJSON(object: any): VerifyBackupRequest {
-    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
   },
 
   toJSON(message: VerifyBackupRequest): unknown {
     const obj: any = {};
     if (message.name !== "") {
       obj.name = message.name;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
     }
     return obj;
   },
@@ -1904,6 +1954,7 @@ export const VerifyBackupRequest: MessageFns<VerifyBackupRequest> = {
   fromPartial<I extends Exact<DeepPartial<VerifyBackupRequest>, I>>(object: I): VerifyBackupRequest {
     const message = createBaseVerifyBackupRequest();
     message.name = object.name ?? "";
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -2479,7 +2530,7 @@ export const GetBackupResponse: MessageFns<GetBackupResponse> = {
 };
 
 function createBaseWatchBackupsRequest(): WatchBackupsRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchBackupsRequest: MessageFns<WatchBackupsRequest> = {
@@ -2492,6 +2543,9 @@ export const WatchBackupsRequest: MessageFns<WatchBackupsRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -2525,6 +2579,14 @@ export const WatchBackupsRequest: MessageFns<WatchBackupsRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2549,6 +2611,11 @@ export const WatchBackupsRequest: MessageFns<WatchBackupsRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -2559,6 +2626,9 @@ export const WatchBackupsRequest: MessageFns<WatchBackupsRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -2572,6 +2642,7 @@ export const WatchBackupsRequest: MessageFns<WatchBackupsRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -2689,7 +2760,7 @@ export const WatchBackupsResponse: MessageFns<WatchBackupsResponse> = {
 };
 
 function createBaseDeleteBackupRequest(): DeleteBackupRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteBackupRequest: MessageFns<DeleteBackupRequest> = {
@@ -2699,6 +2770,9 @@ export const DeleteBackupRequest: MessageFns<DeleteBackupRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -2732,6 +2806,14 @@ export const DeleteBackupRequest: MessageFns<DeleteBackupRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2752,6 +2834,11 @@ export const DeleteBackupRequest: MessageFns<DeleteBackupRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2763,6 +2850,9 @@ export const DeleteBackupRequest: MessageFns<DeleteBackupRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2773,6 +2863,7 @@ export const DeleteBackupRequest: MessageFns<DeleteBackupRequest> = {
     const message = createBaseDeleteBackupRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

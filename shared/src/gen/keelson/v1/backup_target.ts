@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
@@ -183,6 +184,20 @@ export interface UpdateBackupTargetRequest {
   expectedResourceVersion: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: BackupTargetSpec | undefined;
 }
 
 /** The changed target. */
@@ -206,6 +221,8 @@ export interface SetBackupTargetSecretsRequest {
   secretAccessKey: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The target being checked. */
@@ -223,7 +240,11 @@ export interface ScanBackupTargetRequest {
     | boolean
     | undefined;
   /** Make this cluster the target's writer. The previous writer can then only read it. */
-  takeOver?: boolean | undefined;
+  takeOver?:
+    | boolean
+    | undefined;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The target being scanned. */
@@ -288,6 +309,8 @@ export interface WatchBackupTargetsRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -308,6 +331,8 @@ export interface DeleteBackupTargetRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The deleted resource. */
@@ -1060,7 +1085,16 @@ export const CreateBackupTargetResponse: MessageFns<CreateBackupTargetResponse> 
 };
 
 function createBaseUpdateBackupTargetRequest(): UpdateBackupTargetRequest {
-  return { name: "", spec: undefined, expectedResourceVersion: 0n, dryRun: false };
+  return {
+    name: "",
+    spec: undefined,
+    expectedResourceVersion: 0n,
+    dryRun: false,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
+  };
 }
 
 export const UpdateBackupTargetRequest: MessageFns<UpdateBackupTargetRequest> = {
@@ -1079,6 +1113,21 @@ export const UpdateBackupTargetRequest: MessageFns<UpdateBackupTargetRequest> = 
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(58).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      BackupTargetSpec.encode(message.specPatch, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1128,6 +1177,38 @@ export const UpdateBackupTargetRequest: MessageFns<UpdateBackupTargetRequest> = 
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.specPatch = BackupTargetSpec.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1154,6 +1235,26 @@ export const UpdateBackupTargetRequest: MessageFns<UpdateBackupTargetRequest> = 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? BackupTargetSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? BackupTargetSpec.fromJSON(object.spec_patch)
+        : undefined,
     };
   },
 
@@ -1170,6 +1271,18 @@ export const UpdateBackupTargetRequest: MessageFns<UpdateBackupTargetRequest> = 
     }
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = BackupTargetSpec.toJSON(message.specPatch);
     }
     return obj;
   },
@@ -1188,6 +1301,14 @@ export const UpdateBackupTargetRequest: MessageFns<UpdateBackupTargetRequest> = 
         ? BigInt(object.expectedResourceVersion)
         : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? BackupTargetSpec.fromPartial(object.specPatch)
+      : undefined;
     return message;
   },
 };
@@ -1268,7 +1389,7 @@ export const UpdateBackupTargetResponse: MessageFns<UpdateBackupTargetResponse> 
 };
 
 function createBaseSetBackupTargetSecretsRequest(): SetBackupTargetSecretsRequest {
-  return { name: "", recoveryKey: "", accessKeyId: "", secretAccessKey: "", dryRun: false };
+  return { name: "", recoveryKey: "", accessKeyId: "", secretAccessKey: "", dryRun: false, expectedUid: undefined };
 }
 
 export const SetBackupTargetSecretsRequest: MessageFns<SetBackupTargetSecretsRequest> = {
@@ -1287,6 +1408,9 @@ export const SetBackupTargetSecretsRequest: MessageFns<SetBackupTargetSecretsReq
     }
     if (message.dryRun !== false) {
       writer.uint32(40).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(50).string(message.expectedUid);
     }
     return writer;
   },
@@ -1344,6 +1468,14 @@ export const SetBackupTargetSecretsRequest: MessageFns<SetBackupTargetSecretsReq
             message.dryRun = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1379,6 +1511,11 @@ export const SetBackupTargetSecretsRequest: MessageFns<SetBackupTargetSecretsReq
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -1399,6 +1536,9 @@ export const SetBackupTargetSecretsRequest: MessageFns<SetBackupTargetSecretsReq
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -1414,6 +1554,7 @@ export const SetBackupTargetSecretsRequest: MessageFns<SetBackupTargetSecretsReq
     message.accessKeyId = object.accessKeyId ?? "";
     message.secretAccessKey = object.secretAccessKey ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -1496,7 +1637,7 @@ export const SetBackupTargetSecretsResponse: MessageFns<SetBackupTargetSecretsRe
 };
 
 function createBaseScanBackupTargetRequest(): ScanBackupTargetRequest {
-  return { name: "", readData: undefined, takeOver: undefined };
+  return { name: "", readData: undefined, takeOver: undefined, expectedUid: undefined };
 }
 
 export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
@@ -1509,6 +1650,9 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
     }
     if (message.takeOver !== undefined) {
       writer.uint32(24).bool(message.takeOver);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -1550,6 +1694,14 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
             message.takeOver = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1575,6 +1727,11 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
         : isSet(object.take_over)
         ? globalThis.Boolean(object.take_over)
         : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -1589,6 +1746,9 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
     if (message.takeOver !== undefined) {
       obj.takeOver = message.takeOver;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -1600,6 +1760,7 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
     message.name = object.name ?? "";
     message.readData = object.readData ?? undefined;
     message.takeOver = object.takeOver ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -2176,7 +2337,7 @@ export const GetBackupTargetResponse: MessageFns<GetBackupTargetResponse> = {
 };
 
 function createBaseWatchBackupTargetsRequest(): WatchBackupTargetsRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchBackupTargetsRequest: MessageFns<WatchBackupTargetsRequest> = {
@@ -2189,6 +2350,9 @@ export const WatchBackupTargetsRequest: MessageFns<WatchBackupTargetsRequest> = 
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -2222,6 +2386,14 @@ export const WatchBackupTargetsRequest: MessageFns<WatchBackupTargetsRequest> = 
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2246,6 +2418,11 @@ export const WatchBackupTargetsRequest: MessageFns<WatchBackupTargetsRequest> = 
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -2256,6 +2433,9 @@ export const WatchBackupTargetsRequest: MessageFns<WatchBackupTargetsRequest> = 
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -2269,6 +2449,7 @@ export const WatchBackupTargetsRequest: MessageFns<WatchBackupTargetsRequest> = 
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -2390,7 +2571,7 @@ export const WatchBackupTargetsResponse: MessageFns<WatchBackupTargetsResponse> 
 };
 
 function createBaseDeleteBackupTargetRequest(): DeleteBackupTargetRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteBackupTargetRequest: MessageFns<DeleteBackupTargetRequest> = {
@@ -2400,6 +2581,9 @@ export const DeleteBackupTargetRequest: MessageFns<DeleteBackupTargetRequest> = 
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -2433,6 +2617,14 @@ export const DeleteBackupTargetRequest: MessageFns<DeleteBackupTargetRequest> = 
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2453,6 +2645,11 @@ export const DeleteBackupTargetRequest: MessageFns<DeleteBackupTargetRequest> = 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2464,6 +2661,9 @@ export const DeleteBackupTargetRequest: MessageFns<DeleteBackupTargetRequest> = 
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2474,6 +2674,7 @@ export const DeleteBackupTargetRequest: MessageFns<DeleteBackupTargetRequest> = 
     const message = createBaseDeleteBackupTargetRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

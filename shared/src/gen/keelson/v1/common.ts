@@ -191,7 +191,15 @@ export interface ObjectMeta {
     | Date
     | undefined;
   /** Kubernetes object that manages the resource's spec; absent if it is managed through this API. */
-  kubernetes?: KubernetesObject | undefined;
+  kubernetes?:
+    | KubernetesObject
+    | undefined;
+  /**
+   * The name to store: requests accept it, and its meaning does not depend on other resources. It
+   * is "tenant/name", or "/name" without a tenant, for kinds that tenants can own, "node/name" for
+   * pools and bridges, and otherwise the name. Output only.
+   */
+  qualifiedName?: string | undefined;
 }
 
 export interface ObjectMeta_LabelsEntry {
@@ -236,6 +244,7 @@ function createBaseObjectMeta(): ObjectMeta {
     createdAt: undefined,
     deletionRequestedAt: undefined,
     kubernetes: undefined,
+    qualifiedName: undefined,
   };
 }
 
@@ -273,6 +282,9 @@ export const ObjectMeta: MessageFns<ObjectMeta> = {
     }
     if (message.kubernetes !== undefined) {
       KubernetesObject.encode(message.kubernetes, writer.uint32(74).fork()).join();
+    }
+    if (message.qualifiedName !== undefined) {
+      writer.uint32(82).string(message.qualifiedName);
     }
     return writer;
   },
@@ -365,6 +377,14 @@ export const ObjectMeta: MessageFns<ObjectMeta> = {
             message.kubernetes = KubernetesObject.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.qualifiedName = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -413,6 +433,11 @@ export const ObjectMeta: MessageFns<ObjectMeta> = {
         ? fromJsonTimestamp(object.deletion_requested_at)
         : undefined,
       kubernetes: isSet(object.kubernetes) ? KubernetesObject.fromJSON(object.kubernetes) : undefined,
+      qualifiedName: isSet(object.qualifiedName)
+        ? globalThis.String(object.qualifiedName)
+        : isSet(object.qualified_name)
+        ? globalThis.String(object.qualified_name)
+        : undefined,
     };
   },
 
@@ -451,6 +476,9 @@ export const ObjectMeta: MessageFns<ObjectMeta> = {
     if (message.kubernetes !== undefined) {
       obj.kubernetes = KubernetesObject.toJSON(message.kubernetes);
     }
+    if (message.qualifiedName !== undefined) {
+      obj.qualifiedName = message.qualifiedName;
+    }
     return obj;
   },
 
@@ -482,6 +510,7 @@ export const ObjectMeta: MessageFns<ObjectMeta> = {
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
+    message.qualifiedName = object.qualifiedName ?? undefined;
     return message;
   },
 };

@@ -523,7 +523,11 @@ export interface DrainNodeRequest {
     | boolean
     | undefined;
   /** With keep_replicas: how long rebuilds are held back, at most 7 days; absent or 0 means 2 hours. */
-  maintenanceSeconds?: number | undefined;
+  maintenanceSeconds?:
+    | number
+    | undefined;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** Pod eviction progress of a node. */
@@ -612,7 +616,11 @@ export interface RestoreNodeRequest {
   /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Do not live-migrate the VMs back that left for maintenance mode. */
-  leaveVms?: boolean | undefined;
+  leaveVms?:
+    | boolean
+    | undefined;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The node. */
@@ -629,6 +637,8 @@ export interface ConfirmNodeOffRequest {
   reason: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** Resources affected by the confirmation. */
@@ -667,6 +677,8 @@ export interface SetNodePowerRequest {
   force: boolean;
   /** Check the request and the BMC without switching the power. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The result of a power change. */
@@ -785,6 +797,8 @@ export interface WatchNodesRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -828,7 +842,15 @@ export interface UpdateNodeRequest {
    * Whether the node is a witness; unchanged if absent. FAILED_PRECONDITION while it has VMs, pools
    * or NAT gateways.
    */
-  witness?: boolean | undefined;
+  witness?:
+    | boolean
+    | undefined;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?: bigint | undefined;
 }
 
 export interface UpdateNodeRequest_SetLabelsEntry {
@@ -856,6 +878,8 @@ export interface DeleteNodeRequest {
   lost: boolean;
   /** Volumes whose only replica was there may be lost. */
   acceptDataLoss: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** Volumes affected by the deletion. */
@@ -3369,6 +3393,7 @@ function createBaseDrainNodeRequest(): DrainNodeRequest {
     bandwidthBytesPerSecond: undefined,
     keepReplicas: undefined,
     maintenanceSeconds: undefined,
+    expectedUid: undefined,
   };
 }
 
@@ -3397,6 +3422,9 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
     }
     if (message.maintenanceSeconds !== undefined) {
       writer.uint32(88).uint32(message.maintenanceSeconds);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(98).string(message.expectedUid);
     }
     return writer;
   },
@@ -3470,6 +3498,14 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
             message.maintenanceSeconds = reader.uint32();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3511,6 +3547,11 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
         : isSet(object.maintenance_seconds)
         ? globalThis.Number(object.maintenance_seconds)
         : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3537,6 +3578,9 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
     if (message.maintenanceSeconds !== undefined) {
       obj.maintenanceSeconds = Math.round(message.maintenanceSeconds);
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3555,6 +3599,7 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
         : undefined;
     message.keepReplicas = object.keepReplicas ?? undefined;
     message.maintenanceSeconds = object.maintenanceSeconds ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -4313,7 +4358,7 @@ export const DrainBlocker: MessageFns<DrainBlocker> = {
 };
 
 function createBaseRestoreNodeRequest(): RestoreNodeRequest {
-  return { name: "", dryRun: false, leaveVms: undefined };
+  return { name: "", dryRun: false, leaveVms: undefined, expectedUid: undefined };
 }
 
 export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
@@ -4326,6 +4371,9 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
     }
     if (message.leaveVms !== undefined) {
       writer.uint32(80).bool(message.leaveVms);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(90).string(message.expectedUid);
     }
     return writer;
   },
@@ -4367,6 +4415,14 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
             message.leaveVms = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4392,6 +4448,11 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
         : isSet(object.leave_vms)
         ? globalThis.Boolean(object.leave_vms)
         : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -4406,6 +4467,9 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
     if (message.leaveVms !== undefined) {
       obj.leaveVms = message.leaveVms;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -4417,6 +4481,7 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
     message.leaveVms = object.leaveVms ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -4489,7 +4554,7 @@ export const RestoreNodeResponse: MessageFns<RestoreNodeResponse> = {
 };
 
 function createBaseConfirmNodeOffRequest(): ConfirmNodeOffRequest {
-  return { name: "", reason: "", dryRun: false };
+  return { name: "", reason: "", dryRun: false, expectedUid: undefined };
 }
 
 export const ConfirmNodeOffRequest: MessageFns<ConfirmNodeOffRequest> = {
@@ -4502,6 +4567,9 @@ export const ConfirmNodeOffRequest: MessageFns<ConfirmNodeOffRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -4543,6 +4611,14 @@ export const ConfirmNodeOffRequest: MessageFns<ConfirmNodeOffRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4564,6 +4640,11 @@ export const ConfirmNodeOffRequest: MessageFns<ConfirmNodeOffRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -4578,6 +4659,9 @@ export const ConfirmNodeOffRequest: MessageFns<ConfirmNodeOffRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -4589,6 +4673,7 @@ export const ConfirmNodeOffRequest: MessageFns<ConfirmNodeOffRequest> = {
     message.name = object.name ?? "";
     message.reason = object.reason ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -4857,7 +4942,7 @@ export const CheckNodePowerResponse: MessageFns<CheckNodePowerResponse> = {
 };
 
 function createBaseSetNodePowerRequest(): SetNodePowerRequest {
-  return { name: "", action: 0, force: false, dryRun: false };
+  return { name: "", action: 0, force: false, dryRun: false, expectedUid: undefined };
 }
 
 export const SetNodePowerRequest: MessageFns<SetNodePowerRequest> = {
@@ -4873,6 +4958,9 @@ export const SetNodePowerRequest: MessageFns<SetNodePowerRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
     }
     return writer;
   },
@@ -4922,6 +5010,14 @@ export const SetNodePowerRequest: MessageFns<SetNodePowerRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4944,6 +5040,11 @@ export const SetNodePowerRequest: MessageFns<SetNodePowerRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -4961,6 +5062,9 @@ export const SetNodePowerRequest: MessageFns<SetNodePowerRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -4973,6 +5077,7 @@ export const SetNodePowerRequest: MessageFns<SetNodePowerRequest> = {
     message.action = object.action ?? 0;
     message.force = object.force ?? false;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -6088,7 +6193,7 @@ export const GetNodeResponse: MessageFns<GetNodeResponse> = {
 };
 
 function createBaseWatchNodesRequest(): WatchNodesRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchNodesRequest: MessageFns<WatchNodesRequest> = {
@@ -6101,6 +6206,9 @@ export const WatchNodesRequest: MessageFns<WatchNodesRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -6134,6 +6242,14 @@ export const WatchNodesRequest: MessageFns<WatchNodesRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6158,6 +6274,11 @@ export const WatchNodesRequest: MessageFns<WatchNodesRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -6168,6 +6289,9 @@ export const WatchNodesRequest: MessageFns<WatchNodesRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -6181,6 +6305,7 @@ export const WatchNodesRequest: MessageFns<WatchNodesRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -6306,6 +6431,8 @@ function createBaseUpdateNodeRequest(): UpdateNodeRequest {
     removeTaints: [],
     profile: undefined,
     witness: undefined,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
   };
 }
 
@@ -6337,6 +6464,15 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     }
     if (message.witness !== undefined) {
       writer.uint32(160).bool(message.witness);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(170).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(176).uint64(message.expectedGeneration);
     }
     return writer;
   },
@@ -6429,6 +6565,22 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
             message.witness = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6494,6 +6646,16 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
         : [],
       profile: isSet(object.profile) ? globalThis.String(object.profile) : undefined,
       witness: isSet(object.witness) ? globalThis.Boolean(object.witness) : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
     };
   },
 
@@ -6532,6 +6694,12 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     if (message.witness !== undefined) {
       obj.witness = message.witness;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
     return obj;
   },
 
@@ -6557,6 +6725,10 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     message.removeTaints = object.removeTaints?.map((e) => e) || [];
     message.profile = object.profile ?? undefined;
     message.witness = object.witness ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
     return message;
   },
 };
@@ -6718,7 +6890,7 @@ export const UpdateNodeResponse: MessageFns<UpdateNodeResponse> = {
 };
 
 function createBaseDeleteNodeRequest(): DeleteNodeRequest {
-  return { name: "", dryRun: false, lost: false, acceptDataLoss: false };
+  return { name: "", dryRun: false, lost: false, acceptDataLoss: false, expectedUid: undefined };
 }
 
 export const DeleteNodeRequest: MessageFns<DeleteNodeRequest> = {
@@ -6734,6 +6906,9 @@ export const DeleteNodeRequest: MessageFns<DeleteNodeRequest> = {
     }
     if (message.acceptDataLoss !== false) {
       writer.uint32(32).bool(message.acceptDataLoss);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
     }
     return writer;
   },
@@ -6783,6 +6958,14 @@ export const DeleteNodeRequest: MessageFns<DeleteNodeRequest> = {
             message.acceptDataLoss = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6809,6 +6992,11 @@ export const DeleteNodeRequest: MessageFns<DeleteNodeRequest> = {
         : isSet(object.accept_data_loss)
         ? globalThis.Boolean(object.accept_data_loss)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -6826,6 +7014,9 @@ export const DeleteNodeRequest: MessageFns<DeleteNodeRequest> = {
     if (message.acceptDataLoss !== false) {
       obj.acceptDataLoss = message.acceptDataLoss;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -6838,6 +7029,7 @@ export const DeleteNodeRequest: MessageFns<DeleteNodeRequest> = {
     message.dryRun = object.dryRun ?? false;
     message.lost = object.lost ?? false;
     message.acceptDataLoss = object.acceptDataLoss ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

@@ -383,6 +383,8 @@ export interface WatchOperationsRequest {
   resourceVersion: bigint;
   /** Only this operation; empty selects all. */
   name: string;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -1252,7 +1254,7 @@ export const GetOperationResponse: MessageFns<GetOperationResponse> = {
 };
 
 function createBaseWatchOperationsRequest(): WatchOperationsRequest {
-  return { resourceVersion: 0n, name: "" };
+  return { resourceVersion: 0n, name: "", includeComputed: undefined };
 }
 
 export const WatchOperationsRequest: MessageFns<WatchOperationsRequest> = {
@@ -1265,6 +1267,9 @@ export const WatchOperationsRequest: MessageFns<WatchOperationsRequest> = {
     }
     if (message.name !== "") {
       writer.uint32(18).string(message.name);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -1298,6 +1303,14 @@ export const WatchOperationsRequest: MessageFns<WatchOperationsRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1318,6 +1331,11 @@ export const WatchOperationsRequest: MessageFns<WatchOperationsRequest> = {
         ? BigInt(object.resource_version)
         : 0n,
       name: isSet(object.name) ? globalThis.String(object.name) : "",
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -1328,6 +1346,9 @@ export const WatchOperationsRequest: MessageFns<WatchOperationsRequest> = {
     }
     if (message.name !== "") {
       obj.name = message.name;
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -1341,6 +1362,7 @@ export const WatchOperationsRequest: MessageFns<WatchOperationsRequest> = {
       ? BigInt(object.resourceVersion)
       : 0n;
     message.name = object.name ?? "";
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };

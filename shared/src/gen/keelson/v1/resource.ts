@@ -42,6 +42,8 @@ export interface UpdateLabelsRequest {
   expectedResourceVersion: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the kind has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 export interface UpdateLabelsRequest_SetLabelsEntry {
@@ -145,7 +147,15 @@ export interface RefusedCall {
 }
 
 function createBaseUpdateLabelsRequest(): UpdateLabelsRequest {
-  return { kind: "", name: "", setLabels: {}, removeLabels: [], expectedResourceVersion: 0n, dryRun: false };
+  return {
+    kind: "",
+    name: "",
+    setLabels: {},
+    removeLabels: [],
+    expectedResourceVersion: 0n,
+    dryRun: false,
+    expectedUid: undefined,
+  };
 }
 
 export const UpdateLabelsRequest: MessageFns<UpdateLabelsRequest> = {
@@ -170,6 +180,9 @@ export const UpdateLabelsRequest: MessageFns<UpdateLabelsRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(48).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(58).string(message.expectedUid);
     }
     return writer;
   },
@@ -238,6 +251,14 @@ export const UpdateLabelsRequest: MessageFns<UpdateLabelsRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -296,6 +317,11 @@ export const UpdateLabelsRequest: MessageFns<UpdateLabelsRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -325,6 +351,9 @@ export const UpdateLabelsRequest: MessageFns<UpdateLabelsRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -350,6 +379,7 @@ export const UpdateLabelsRequest: MessageFns<UpdateLabelsRequest> = {
         ? BigInt(object.expectedResourceVersion)
         : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

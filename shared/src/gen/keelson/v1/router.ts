@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { NetworkPhase, networkPhaseFromJSON, networkPhaseToJSON } from "./network.ts";
 
@@ -137,6 +138,20 @@ export interface UpdateRouterRequest {
   expectedResourceVersion: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: RouterSpec | undefined;
 }
 
 /** The changed router. */
@@ -203,6 +218,8 @@ export interface WatchRoutersRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -223,6 +240,8 @@ export interface DeleteRouterRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The deleted resource. */
@@ -1130,7 +1149,16 @@ export const CreateRouterResponse: MessageFns<CreateRouterResponse> = {
 };
 
 function createBaseUpdateRouterRequest(): UpdateRouterRequest {
-  return { name: "", spec: undefined, expectedResourceVersion: 0n, dryRun: false };
+  return {
+    name: "",
+    spec: undefined,
+    expectedResourceVersion: 0n,
+    dryRun: false,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
+  };
 }
 
 export const UpdateRouterRequest: MessageFns<UpdateRouterRequest> = {
@@ -1149,6 +1177,21 @@ export const UpdateRouterRequest: MessageFns<UpdateRouterRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(58).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      RouterSpec.encode(message.specPatch, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1198,6 +1241,38 @@ export const UpdateRouterRequest: MessageFns<UpdateRouterRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.specPatch = RouterSpec.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1224,6 +1299,26 @@ export const UpdateRouterRequest: MessageFns<UpdateRouterRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? RouterSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? RouterSpec.fromJSON(object.spec_patch)
+        : undefined,
     };
   },
 
@@ -1240,6 +1335,18 @@ export const UpdateRouterRequest: MessageFns<UpdateRouterRequest> = {
     }
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = RouterSpec.toJSON(message.specPatch);
     }
     return obj;
   },
@@ -1258,6 +1365,14 @@ export const UpdateRouterRequest: MessageFns<UpdateRouterRequest> = {
         ? BigInt(object.expectedResourceVersion)
         : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? RouterSpec.fromPartial(object.specPatch)
+      : undefined;
     return message;
   },
 };
@@ -1835,7 +1950,7 @@ export const GetRouterResponse: MessageFns<GetRouterResponse> = {
 };
 
 function createBaseWatchRoutersRequest(): WatchRoutersRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchRoutersRequest: MessageFns<WatchRoutersRequest> = {
@@ -1848,6 +1963,9 @@ export const WatchRoutersRequest: MessageFns<WatchRoutersRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -1881,6 +1999,14 @@ export const WatchRoutersRequest: MessageFns<WatchRoutersRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1905,6 +2031,11 @@ export const WatchRoutersRequest: MessageFns<WatchRoutersRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -1915,6 +2046,9 @@ export const WatchRoutersRequest: MessageFns<WatchRoutersRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -1928,6 +2062,7 @@ export const WatchRoutersRequest: MessageFns<WatchRoutersRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -2045,7 +2180,7 @@ export const WatchRoutersResponse: MessageFns<WatchRoutersResponse> = {
 };
 
 function createBaseDeleteRouterRequest(): DeleteRouterRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteRouterRequest: MessageFns<DeleteRouterRequest> = {
@@ -2055,6 +2190,9 @@ export const DeleteRouterRequest: MessageFns<DeleteRouterRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -2088,6 +2226,14 @@ export const DeleteRouterRequest: MessageFns<DeleteRouterRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2108,6 +2254,11 @@ export const DeleteRouterRequest: MessageFns<DeleteRouterRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2119,6 +2270,9 @@ export const DeleteRouterRequest: MessageFns<DeleteRouterRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2129,6 +2283,7 @@ export const DeleteRouterRequest: MessageFns<DeleteRouterRequest> = {
     const message = createBaseDeleteRouterRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

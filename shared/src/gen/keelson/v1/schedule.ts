@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
@@ -358,6 +359,20 @@ export interface UpdateScheduleRequest {
   expectedResourceVersion: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: ScheduleSpec | undefined;
 }
 
 /** The changed schedule. */
@@ -424,6 +439,8 @@ export interface WatchSchedulesRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -444,6 +461,8 @@ export interface DeleteScheduleRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The deleted resource. */
@@ -459,7 +478,11 @@ export interface RunScheduleRequest {
   /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Apply the retention rules also to what status.held_count counts, from now on. */
-  releaseHeld?: boolean | undefined;
+  releaseHeld?:
+    | boolean
+    | undefined;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The started run. */
@@ -2086,7 +2109,16 @@ export const CreateScheduleResponse: MessageFns<CreateScheduleResponse> = {
 };
 
 function createBaseUpdateScheduleRequest(): UpdateScheduleRequest {
-  return { name: "", spec: undefined, expectedResourceVersion: 0n, dryRun: false };
+  return {
+    name: "",
+    spec: undefined,
+    expectedResourceVersion: 0n,
+    dryRun: false,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
+  };
 }
 
 export const UpdateScheduleRequest: MessageFns<UpdateScheduleRequest> = {
@@ -2105,6 +2137,21 @@ export const UpdateScheduleRequest: MessageFns<UpdateScheduleRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(58).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      ScheduleSpec.encode(message.specPatch, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -2154,6 +2201,38 @@ export const UpdateScheduleRequest: MessageFns<UpdateScheduleRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.specPatch = ScheduleSpec.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2180,6 +2259,26 @@ export const UpdateScheduleRequest: MessageFns<UpdateScheduleRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? ScheduleSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? ScheduleSpec.fromJSON(object.spec_patch)
+        : undefined,
     };
   },
 
@@ -2196,6 +2295,18 @@ export const UpdateScheduleRequest: MessageFns<UpdateScheduleRequest> = {
     }
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = ScheduleSpec.toJSON(message.specPatch);
     }
     return obj;
   },
@@ -2214,6 +2325,14 @@ export const UpdateScheduleRequest: MessageFns<UpdateScheduleRequest> = {
         ? BigInt(object.expectedResourceVersion)
         : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? ScheduleSpec.fromPartial(object.specPatch)
+      : undefined;
     return message;
   },
 };
@@ -2793,7 +2912,7 @@ export const GetScheduleResponse: MessageFns<GetScheduleResponse> = {
 };
 
 function createBaseWatchSchedulesRequest(): WatchSchedulesRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchSchedulesRequest: MessageFns<WatchSchedulesRequest> = {
@@ -2806,6 +2925,9 @@ export const WatchSchedulesRequest: MessageFns<WatchSchedulesRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -2839,6 +2961,14 @@ export const WatchSchedulesRequest: MessageFns<WatchSchedulesRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2863,6 +2993,11 @@ export const WatchSchedulesRequest: MessageFns<WatchSchedulesRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -2873,6 +3008,9 @@ export const WatchSchedulesRequest: MessageFns<WatchSchedulesRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -2886,6 +3024,7 @@ export const WatchSchedulesRequest: MessageFns<WatchSchedulesRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -3003,7 +3142,7 @@ export const WatchSchedulesResponse: MessageFns<WatchSchedulesResponse> = {
 };
 
 function createBaseDeleteScheduleRequest(): DeleteScheduleRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteScheduleRequest: MessageFns<DeleteScheduleRequest> = {
@@ -3013,6 +3152,9 @@ export const DeleteScheduleRequest: MessageFns<DeleteScheduleRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -3046,6 +3188,14 @@ export const DeleteScheduleRequest: MessageFns<DeleteScheduleRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3066,6 +3216,11 @@ export const DeleteScheduleRequest: MessageFns<DeleteScheduleRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3077,6 +3232,9 @@ export const DeleteScheduleRequest: MessageFns<DeleteScheduleRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3087,6 +3245,7 @@ export const DeleteScheduleRequest: MessageFns<DeleteScheduleRequest> = {
     const message = createBaseDeleteScheduleRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -3161,7 +3320,7 @@ export const DeleteScheduleResponse: MessageFns<DeleteScheduleResponse> = {
 };
 
 function createBaseRunScheduleRequest(): RunScheduleRequest {
-  return { name: "", dryRun: false, releaseHeld: undefined };
+  return { name: "", dryRun: false, releaseHeld: undefined, expectedUid: undefined };
 }
 
 export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
@@ -3174,6 +3333,9 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
     }
     if (message.releaseHeld !== undefined) {
       writer.uint32(24).bool(message.releaseHeld);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -3215,6 +3377,14 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
             message.releaseHeld = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3240,6 +3410,11 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
         : isSet(object.release_held)
         ? globalThis.Boolean(object.release_held)
         : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3254,6 +3429,9 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
     if (message.releaseHeld !== undefined) {
       obj.releaseHeld = message.releaseHeld;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3265,6 +3443,7 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
     message.releaseHeld = object.releaseHeld ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
@@ -235,6 +236,20 @@ export interface UpdateSecurityGroupRequest {
   expectedResourceVersion: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: SecurityGroupSpec | undefined;
 }
 
 /** The changed security group. */
@@ -301,6 +316,8 @@ export interface WatchSecurityGroupsRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -321,6 +338,8 @@ export interface DeleteSecurityGroupRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The deleted resource. */
@@ -1089,7 +1108,16 @@ export const CreateSecurityGroupResponse: MessageFns<CreateSecurityGroupResponse
 };
 
 function createBaseUpdateSecurityGroupRequest(): UpdateSecurityGroupRequest {
-  return { name: "", spec: undefined, expectedResourceVersion: 0n, dryRun: false };
+  return {
+    name: "",
+    spec: undefined,
+    expectedResourceVersion: 0n,
+    dryRun: false,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
+  };
 }
 
 export const UpdateSecurityGroupRequest: MessageFns<UpdateSecurityGroupRequest> = {
@@ -1108,6 +1136,21 @@ export const UpdateSecurityGroupRequest: MessageFns<UpdateSecurityGroupRequest> 
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(58).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      SecurityGroupSpec.encode(message.specPatch, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1157,6 +1200,38 @@ export const UpdateSecurityGroupRequest: MessageFns<UpdateSecurityGroupRequest> 
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.specPatch = SecurityGroupSpec.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1183,6 +1258,26 @@ export const UpdateSecurityGroupRequest: MessageFns<UpdateSecurityGroupRequest> 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? SecurityGroupSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? SecurityGroupSpec.fromJSON(object.spec_patch)
+        : undefined,
     };
   },
 
@@ -1199,6 +1294,18 @@ export const UpdateSecurityGroupRequest: MessageFns<UpdateSecurityGroupRequest> 
     }
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = SecurityGroupSpec.toJSON(message.specPatch);
     }
     return obj;
   },
@@ -1217,6 +1324,14 @@ export const UpdateSecurityGroupRequest: MessageFns<UpdateSecurityGroupRequest> 
         ? BigInt(object.expectedResourceVersion)
         : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? SecurityGroupSpec.fromPartial(object.specPatch)
+      : undefined;
     return message;
   },
 };
@@ -1810,7 +1925,7 @@ export const GetSecurityGroupResponse: MessageFns<GetSecurityGroupResponse> = {
 };
 
 function createBaseWatchSecurityGroupsRequest(): WatchSecurityGroupsRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchSecurityGroupsRequest: MessageFns<WatchSecurityGroupsRequest> = {
@@ -1823,6 +1938,9 @@ export const WatchSecurityGroupsRequest: MessageFns<WatchSecurityGroupsRequest> 
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -1856,6 +1974,14 @@ export const WatchSecurityGroupsRequest: MessageFns<WatchSecurityGroupsRequest> 
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1880,6 +2006,11 @@ export const WatchSecurityGroupsRequest: MessageFns<WatchSecurityGroupsRequest> 
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -1890,6 +2021,9 @@ export const WatchSecurityGroupsRequest: MessageFns<WatchSecurityGroupsRequest> 
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -1903,6 +2037,7 @@ export const WatchSecurityGroupsRequest: MessageFns<WatchSecurityGroupsRequest> 
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -2024,7 +2159,7 @@ export const WatchSecurityGroupsResponse: MessageFns<WatchSecurityGroupsResponse
 };
 
 function createBaseDeleteSecurityGroupRequest(): DeleteSecurityGroupRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteSecurityGroupRequest: MessageFns<DeleteSecurityGroupRequest> = {
@@ -2034,6 +2169,9 @@ export const DeleteSecurityGroupRequest: MessageFns<DeleteSecurityGroupRequest> 
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -2067,6 +2205,14 @@ export const DeleteSecurityGroupRequest: MessageFns<DeleteSecurityGroupRequest> 
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2087,6 +2233,11 @@ export const DeleteSecurityGroupRequest: MessageFns<DeleteSecurityGroupRequest> 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2098,6 +2249,9 @@ export const DeleteSecurityGroupRequest: MessageFns<DeleteSecurityGroupRequest> 
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2108,6 +2262,7 @@ export const DeleteSecurityGroupRequest: MessageFns<DeleteSecurityGroupRequest> 
     const message = createBaseDeleteSecurityGroupRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

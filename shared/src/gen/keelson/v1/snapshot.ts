@@ -344,6 +344,8 @@ export interface RollbackSnapshotRequest {
    * changes nothing. Without one, repeating a completed rollback discards the writes made since.
    */
   requestId: string;
+  /** FAILED_PRECONDITION unless the snapshot has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The volume being rolled back. */
@@ -441,6 +443,8 @@ export interface WatchSnapshotsRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -478,7 +482,11 @@ export interface RestoreSnapshotRequest {
     | KubernetesObject
     | undefined;
   /** Whether the new volume has deletion protection. */
-  deletionProtection?: boolean | undefined;
+  deletionProtection?:
+    | boolean
+    | undefined;
+  /** FAILED_PRECONDITION unless the snapshot has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 export interface RestoreSnapshotRequest_LabelsEntry {
@@ -504,6 +512,8 @@ export interface DeleteSnapshotRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The snapshot being deleted. */
@@ -1738,7 +1748,7 @@ export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse
 };
 
 function createBaseRollbackSnapshotRequest(): RollbackSnapshotRequest {
-  return { snapshot: "", dryRun: false, requestId: "" };
+  return { snapshot: "", dryRun: false, requestId: "", expectedUid: undefined };
 }
 
 export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
@@ -1751,6 +1761,9 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
     }
     if (message.requestId !== "") {
       writer.uint32(26).string(message.requestId);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -1792,6 +1805,14 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
             message.requestId = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1817,6 +1838,11 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
         : isSet(object.request_id)
         ? globalThis.String(object.request_id)
         : "",
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -1831,6 +1857,9 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
     if (message.requestId !== "") {
       obj.requestId = message.requestId;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -1842,6 +1871,7 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
     message.snapshot = object.snapshot ?? "";
     message.dryRun = object.dryRun ?? false;
     message.requestId = object.requestId ?? "";
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -2766,7 +2796,7 @@ export const GetSnapshotResponse: MessageFns<GetSnapshotResponse> = {
 };
 
 function createBaseWatchSnapshotsRequest(): WatchSnapshotsRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchSnapshotsRequest: MessageFns<WatchSnapshotsRequest> = {
@@ -2779,6 +2809,9 @@ export const WatchSnapshotsRequest: MessageFns<WatchSnapshotsRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -2812,6 +2845,14 @@ export const WatchSnapshotsRequest: MessageFns<WatchSnapshotsRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2836,6 +2877,11 @@ export const WatchSnapshotsRequest: MessageFns<WatchSnapshotsRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -2846,6 +2892,9 @@ export const WatchSnapshotsRequest: MessageFns<WatchSnapshotsRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -2859,6 +2908,7 @@ export const WatchSnapshotsRequest: MessageFns<WatchSnapshotsRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -2987,6 +3037,7 @@ function createBaseRestoreSnapshotRequest(): RestoreSnapshotRequest {
     tenant: "",
     kubernetes: undefined,
     deletionProtection: undefined,
+    expectedUid: undefined,
   };
 }
 
@@ -3024,6 +3075,9 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
     }
     if (message.deletionProtection !== undefined) {
       writer.uint32(80).bool(message.deletionProtection);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(90).string(message.expectedUid);
     }
     return writer;
   },
@@ -3124,6 +3178,14 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
             message.deletionProtection = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3177,6 +3239,11 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
         : isSet(object.deletion_protection)
         ? globalThis.Boolean(object.deletion_protection)
         : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3218,6 +3285,9 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
     if (message.deletionProtection !== undefined) {
       obj.deletionProtection = message.deletionProtection;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3246,6 +3316,7 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
     message.deletionProtection = object.deletionProtection ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -3443,7 +3514,7 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
 };
 
 function createBaseDeleteSnapshotRequest(): DeleteSnapshotRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteSnapshotRequest: MessageFns<DeleteSnapshotRequest> = {
@@ -3453,6 +3524,9 @@ export const DeleteSnapshotRequest: MessageFns<DeleteSnapshotRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -3486,6 +3560,14 @@ export const DeleteSnapshotRequest: MessageFns<DeleteSnapshotRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3506,6 +3588,11 @@ export const DeleteSnapshotRequest: MessageFns<DeleteSnapshotRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3517,6 +3604,9 @@ export const DeleteSnapshotRequest: MessageFns<DeleteSnapshotRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3527,6 +3617,7 @@ export const DeleteSnapshotRequest: MessageFns<DeleteSnapshotRequest> = {
     const message = createBaseDeleteSnapshotRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { ReplicationPolicy } from "./replication.ts";
 import { StoragePoolKind, storagePoolKindFromJSON, storagePoolKindToJSON } from "./storage_pool.ts";
@@ -173,6 +174,20 @@ export interface UpdateStorageClassRequest {
   expectedResourceVersion: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: StorageClassSpec | undefined;
 }
 
 /** The changed class. */
@@ -237,6 +252,8 @@ export interface WatchStorageClassesRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -257,6 +274,8 @@ export interface DeleteStorageClassRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** No fields. */
@@ -1026,7 +1045,16 @@ export const CreateStorageClassResponse: MessageFns<CreateStorageClassResponse> 
 };
 
 function createBaseUpdateStorageClassRequest(): UpdateStorageClassRequest {
-  return { name: "", spec: undefined, expectedResourceVersion: 0n, dryRun: false };
+  return {
+    name: "",
+    spec: undefined,
+    expectedResourceVersion: 0n,
+    dryRun: false,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
+  };
 }
 
 export const UpdateStorageClassRequest: MessageFns<UpdateStorageClassRequest> = {
@@ -1045,6 +1073,21 @@ export const UpdateStorageClassRequest: MessageFns<UpdateStorageClassRequest> = 
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(58).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      StorageClassSpec.encode(message.specPatch, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1094,6 +1137,38 @@ export const UpdateStorageClassRequest: MessageFns<UpdateStorageClassRequest> = 
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.specPatch = StorageClassSpec.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1120,6 +1195,26 @@ export const UpdateStorageClassRequest: MessageFns<UpdateStorageClassRequest> = 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? StorageClassSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? StorageClassSpec.fromJSON(object.spec_patch)
+        : undefined,
     };
   },
 
@@ -1136,6 +1231,18 @@ export const UpdateStorageClassRequest: MessageFns<UpdateStorageClassRequest> = 
     }
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = StorageClassSpec.toJSON(message.specPatch);
     }
     return obj;
   },
@@ -1154,6 +1261,14 @@ export const UpdateStorageClassRequest: MessageFns<UpdateStorageClassRequest> = 
         ? BigInt(object.expectedResourceVersion)
         : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? StorageClassSpec.fromPartial(object.specPatch)
+      : undefined;
     return message;
   },
 };
@@ -1730,7 +1845,7 @@ export const GetStorageClassResponse: MessageFns<GetStorageClassResponse> = {
 };
 
 function createBaseWatchStorageClassesRequest(): WatchStorageClassesRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchStorageClassesRequest: MessageFns<WatchStorageClassesRequest> = {
@@ -1743,6 +1858,9 @@ export const WatchStorageClassesRequest: MessageFns<WatchStorageClassesRequest> 
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -1776,6 +1894,14 @@ export const WatchStorageClassesRequest: MessageFns<WatchStorageClassesRequest> 
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1800,6 +1926,11 @@ export const WatchStorageClassesRequest: MessageFns<WatchStorageClassesRequest> 
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -1810,6 +1941,9 @@ export const WatchStorageClassesRequest: MessageFns<WatchStorageClassesRequest> 
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -1823,6 +1957,7 @@ export const WatchStorageClassesRequest: MessageFns<WatchStorageClassesRequest> 
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -1944,7 +2079,7 @@ export const WatchStorageClassesResponse: MessageFns<WatchStorageClassesResponse
 };
 
 function createBaseDeleteStorageClassRequest(): DeleteStorageClassRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteStorageClassRequest: MessageFns<DeleteStorageClassRequest> = {
@@ -1954,6 +2089,9 @@ export const DeleteStorageClassRequest: MessageFns<DeleteStorageClassRequest> = 
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -1987,6 +2125,14 @@ export const DeleteStorageClassRequest: MessageFns<DeleteStorageClassRequest> = 
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2007,6 +2153,11 @@ export const DeleteStorageClassRequest: MessageFns<DeleteStorageClassRequest> = 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2018,6 +2169,9 @@ export const DeleteStorageClassRequest: MessageFns<DeleteStorageClassRequest> = 
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2028,6 +2182,7 @@ export const DeleteStorageClassRequest: MessageFns<DeleteStorageClassRequest> = 
     const message = createBaseDeleteStorageClassRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

@@ -411,6 +411,8 @@ export interface WatchStoragePoolsRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -440,6 +442,8 @@ export interface DeleteStoragePoolRequest {
   lost: boolean;
   /** Volumes whose only replica was there may be lost. */
   acceptDataLoss: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The pool being deleted. */
@@ -456,6 +460,8 @@ export interface RestoreStoragePoolRequest {
   node: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The pool. */
@@ -2496,7 +2502,7 @@ export const GetStoragePoolResponse: MessageFns<GetStoragePoolResponse> = {
 };
 
 function createBaseWatchStoragePoolsRequest(): WatchStoragePoolsRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchStoragePoolsRequest: MessageFns<WatchStoragePoolsRequest> = {
@@ -2509,6 +2515,9 @@ export const WatchStoragePoolsRequest: MessageFns<WatchStoragePoolsRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -2542,6 +2551,14 @@ export const WatchStoragePoolsRequest: MessageFns<WatchStoragePoolsRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2566,6 +2583,11 @@ export const WatchStoragePoolsRequest: MessageFns<WatchStoragePoolsRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -2576,6 +2598,9 @@ export const WatchStoragePoolsRequest: MessageFns<WatchStoragePoolsRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -2589,6 +2614,7 @@ export const WatchStoragePoolsRequest: MessageFns<WatchStoragePoolsRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -2710,7 +2736,7 @@ export const WatchStoragePoolsResponse: MessageFns<WatchStoragePoolsResponse> = 
 };
 
 function createBaseDeleteStoragePoolRequest(): DeleteStoragePoolRequest {
-  return { name: "", node: "", dryRun: false, lost: false, acceptDataLoss: false };
+  return { name: "", node: "", dryRun: false, lost: false, acceptDataLoss: false, expectedUid: undefined };
 }
 
 export const DeleteStoragePoolRequest: MessageFns<DeleteStoragePoolRequest> = {
@@ -2729,6 +2755,9 @@ export const DeleteStoragePoolRequest: MessageFns<DeleteStoragePoolRequest> = {
     }
     if (message.acceptDataLoss !== false) {
       writer.uint32(40).bool(message.acceptDataLoss);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(50).string(message.expectedUid);
     }
     return writer;
   },
@@ -2786,6 +2815,14 @@ export const DeleteStoragePoolRequest: MessageFns<DeleteStoragePoolRequest> = {
             message.acceptDataLoss = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2813,6 +2850,11 @@ export const DeleteStoragePoolRequest: MessageFns<DeleteStoragePoolRequest> = {
         : isSet(object.accept_data_loss)
         ? globalThis.Boolean(object.accept_data_loss)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2833,6 +2875,9 @@ export const DeleteStoragePoolRequest: MessageFns<DeleteStoragePoolRequest> = {
     if (message.acceptDataLoss !== false) {
       obj.acceptDataLoss = message.acceptDataLoss;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2846,6 +2891,7 @@ export const DeleteStoragePoolRequest: MessageFns<DeleteStoragePoolRequest> = {
     message.dryRun = object.dryRun ?? false;
     message.lost = object.lost ?? false;
     message.acceptDataLoss = object.acceptDataLoss ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -2926,7 +2972,7 @@ export const DeleteStoragePoolResponse: MessageFns<DeleteStoragePoolResponse> = 
 };
 
 function createBaseRestoreStoragePoolRequest(): RestoreStoragePoolRequest {
-  return { name: "", node: "", dryRun: false };
+  return { name: "", node: "", dryRun: false, expectedUid: undefined };
 }
 
 export const RestoreStoragePoolRequest: MessageFns<RestoreStoragePoolRequest> = {
@@ -2939,6 +2985,9 @@ export const RestoreStoragePoolRequest: MessageFns<RestoreStoragePoolRequest> = 
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -2980,6 +3029,14 @@ export const RestoreStoragePoolRequest: MessageFns<RestoreStoragePoolRequest> = 
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3001,6 +3058,11 @@ export const RestoreStoragePoolRequest: MessageFns<RestoreStoragePoolRequest> = 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3015,6 +3077,9 @@ export const RestoreStoragePoolRequest: MessageFns<RestoreStoragePoolRequest> = 
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3026,6 +3091,7 @@ export const RestoreStoragePoolRequest: MessageFns<RestoreStoragePoolRequest> = 
     message.name = object.name ?? "";
     message.node = object.node ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

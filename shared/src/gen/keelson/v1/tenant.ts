@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { Condition, KubernetesObject, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
@@ -425,6 +426,8 @@ export interface WatchTenantsRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -453,13 +456,29 @@ export interface UpdateTenantRequest {
   removeLabels: string[];
   /**
    * meta.resource_version the change is based on; ABORTED if the tenant has changed since. 0 does
-   * not check, and is refused together with spec.
+   * not check, and is refused together with spec unless expected_generation is set.
    */
   expectedResourceVersion: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Kubernetes object that manages the tenant from now on; unchanged if absent. */
-  kubernetes?: KubernetesObject | undefined;
+  kubernetes?:
+    | KubernetesObject
+    | undefined;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: TenantSpec | undefined;
 }
 
 export interface UpdateTenantRequest_SetLabelsEntry {
@@ -481,6 +500,8 @@ export interface DeleteTenantRequest {
   dryRun: boolean;
   /** Delete even if managed by Kubernetes, for when that cluster no longer exists. */
   force: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The tenant being deleted. */
@@ -2857,7 +2878,7 @@ export const GetTenantResponse: MessageFns<GetTenantResponse> = {
 };
 
 function createBaseWatchTenantsRequest(): WatchTenantsRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchTenantsRequest: MessageFns<WatchTenantsRequest> = {
@@ -2870,6 +2891,9 @@ export const WatchTenantsRequest: MessageFns<WatchTenantsRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -2903,6 +2927,14 @@ export const WatchTenantsRequest: MessageFns<WatchTenantsRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2927,6 +2959,11 @@ export const WatchTenantsRequest: MessageFns<WatchTenantsRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -2937,6 +2974,9 @@ export const WatchTenantsRequest: MessageFns<WatchTenantsRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -2950,6 +2990,7 @@ export const WatchTenantsRequest: MessageFns<WatchTenantsRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -3075,6 +3116,10 @@ function createBaseUpdateTenantRequest(): UpdateTenantRequest {
     expectedResourceVersion: 0n,
     dryRun: false,
     kubernetes: undefined,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
   };
 }
 
@@ -3103,6 +3148,21 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
     }
     if (message.kubernetes !== undefined) {
       KubernetesObject.encode(message.kubernetes, writer.uint32(58).fork()).join();
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(66).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(82).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      TenantSpec.encode(message.specPatch, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -3179,6 +3239,38 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
             message.kubernetes = KubernetesObject.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.specPatch = TenantSpec.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3238,6 +3330,26 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
         ? globalThis.Boolean(object.dry_run)
         : false,
       kubernetes: isSet(object.kubernetes) ? KubernetesObject.fromJSON(object.kubernetes) : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? TenantSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? TenantSpec.fromJSON(object.spec_patch)
+        : undefined,
     };
   },
 
@@ -3270,6 +3382,18 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
     if (message.kubernetes !== undefined) {
       obj.kubernetes = KubernetesObject.toJSON(message.kubernetes);
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = TenantSpec.toJSON(message.specPatch);
+    }
     return obj;
   },
 
@@ -3299,6 +3423,14 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
     message.dryRun = object.dryRun ?? false;
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? KubernetesObject.fromPartial(object.kubernetes)
+      : undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? TenantSpec.fromPartial(object.specPatch)
       : undefined;
     return message;
   },
@@ -3463,7 +3595,7 @@ export const UpdateTenantResponse: MessageFns<UpdateTenantResponse> = {
 };
 
 function createBaseDeleteTenantRequest(): DeleteTenantRequest {
-  return { name: "", dryRun: false, force: false };
+  return { name: "", dryRun: false, force: false, expectedUid: undefined };
 }
 
 export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
@@ -3476,6 +3608,9 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
     }
     if (message.force !== false) {
       writer.uint32(24).bool(message.force);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -3517,6 +3652,14 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
             message.force = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3538,6 +3681,11 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
         ? globalThis.Boolean(object.dry_run)
         : false,
       force: isSet(object.force) ? globalThis.Boolean(object.force) : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3552,6 +3700,9 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
     if (message.force !== false) {
       obj.force = message.force;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3563,6 +3714,7 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
     message.force = object.force ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { Condition, KubernetesObject, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import {
@@ -945,6 +946,8 @@ export interface WatchVirtualMachinesRequest {
   resourceVersion: bigint;
   /** Only this VM; empty selects all. */
   name: string;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -973,7 +976,7 @@ export interface UpdateVirtualMachineRequest {
   removeLabels: string[];
   /**
    * meta.resource_version the change is based on; ABORTED if the VM has changed since. 0 does not
-   * check, and is refused together with spec.
+   * check, and is refused together with spec unless expected_generation is set.
    */
   expectedResourceVersion: bigint;
   /** Run policy; unchanged if absent. Cannot be combined with spec. */
@@ -994,7 +997,23 @@ export interface UpdateVirtualMachineRequest {
    * off at once. Also applies to a stop in progress, counted from its start. Absent means 120.
    * Only for libvirt VMs, with run_policy HALTED.
    */
-  graceSeconds?: number | undefined;
+  graceSeconds?:
+    | number
+    | undefined;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: VirtualMachineSpec | undefined;
 }
 
 export interface UpdateVirtualMachineRequest_SetLabelsEntry {
@@ -1035,6 +1054,8 @@ export interface PowerVirtualMachineRequest {
     | undefined;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The VM; its engine performs the action asynchronously. */
@@ -1053,6 +1074,8 @@ export interface MoveVirtualMachineRequest {
   allowRestart: boolean;
   /** Only check and place. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The migrating VM. */
@@ -1080,6 +1103,8 @@ export interface DeleteVirtualMachineRequest {
    * longer exists.
    */
   force: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The VM being deleted. */
@@ -1219,6 +1244,8 @@ export interface RollbackVirtualMachineRequest {
    * changes nothing. Without one, repeating a completed rollback discards the writes made since.
    */
   requestId: string;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The VM being rolled back. */
@@ -1282,6 +1309,12 @@ export interface ProtectVirtualMachineRequest {
   enabled: boolean;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?: bigint | undefined;
 }
 
 /** The changed VM. */
@@ -5239,7 +5272,7 @@ export const GetVirtualMachineResponse: MessageFns<GetVirtualMachineResponse> = 
 };
 
 function createBaseWatchVirtualMachinesRequest(): WatchVirtualMachinesRequest {
-  return { labelSelector: "", resourceVersion: 0n, name: "" };
+  return { labelSelector: "", resourceVersion: 0n, name: "", includeComputed: undefined };
 }
 
 export const WatchVirtualMachinesRequest: MessageFns<WatchVirtualMachinesRequest> = {
@@ -5255,6 +5288,9 @@ export const WatchVirtualMachinesRequest: MessageFns<WatchVirtualMachinesRequest
     }
     if (message.name !== "") {
       writer.uint32(26).string(message.name);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(32).bool(message.includeComputed);
     }
     return writer;
   },
@@ -5296,6 +5332,14 @@ export const WatchVirtualMachinesRequest: MessageFns<WatchVirtualMachinesRequest
             message.name = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5321,6 +5365,11 @@ export const WatchVirtualMachinesRequest: MessageFns<WatchVirtualMachinesRequest
         ? BigInt(object.resource_version)
         : 0n,
       name: isSet(object.name) ? globalThis.String(object.name) : "",
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -5335,6 +5384,9 @@ export const WatchVirtualMachinesRequest: MessageFns<WatchVirtualMachinesRequest
     if (message.name !== "") {
       obj.name = message.name;
     }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
+    }
     return obj;
   },
 
@@ -5348,6 +5400,7 @@ export const WatchVirtualMachinesRequest: MessageFns<WatchVirtualMachinesRequest
       ? BigInt(object.resourceVersion)
       : 0n;
     message.name = object.name ?? "";
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -5479,6 +5532,10 @@ function createBaseUpdateVirtualMachineRequest(): UpdateVirtualMachineRequest {
     dryRun: false,
     kubernetes: undefined,
     graceSeconds: undefined,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
   };
 }
 
@@ -5513,6 +5570,21 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     }
     if (message.graceSeconds !== undefined) {
       writer.uint32(160).uint32(message.graceSeconds);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(170).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(176).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(186).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      VirtualMachineSpec.encode(message.specPatch, writer.uint32(194).fork()).join();
     }
     return writer;
   },
@@ -5605,6 +5677,38 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
             message.graceSeconds = reader.uint32();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.specPatch = VirtualMachineSpec.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5674,6 +5778,26 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
         : isSet(object.grace_seconds)
         ? globalThis.Number(object.grace_seconds)
         : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? VirtualMachineSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? VirtualMachineSpec.fromJSON(object.spec_patch)
+        : undefined,
     };
   },
 
@@ -5712,6 +5836,18 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     if (message.graceSeconds !== undefined) {
       obj.graceSeconds = Math.round(message.graceSeconds);
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = VirtualMachineSpec.toJSON(message.specPatch);
+    }
     return obj;
   },
 
@@ -5744,6 +5880,14 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
     message.graceSeconds = object.graceSeconds ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? VirtualMachineSpec.fromPartial(object.specPatch)
+      : undefined;
     return message;
   },
 };
@@ -5935,7 +6079,7 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
 };
 
 function createBasePowerVirtualMachineRequest(): PowerVirtualMachineRequest {
-  return { name: "", action: 0, seenStarts: undefined, graceSeconds: undefined, dryRun: false };
+  return { name: "", action: 0, seenStarts: undefined, graceSeconds: undefined, dryRun: false, expectedUid: undefined };
 }
 
 export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> = {
@@ -5954,6 +6098,9 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(170).string(message.expectedUid);
     }
     return writer;
   },
@@ -6011,6 +6158,14 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
             message.dryRun = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6042,6 +6197,11 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -6062,6 +6222,9 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -6075,6 +6238,7 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
     message.seenStarts = object.seenStarts ?? undefined;
     message.graceSeconds = object.graceSeconds ?? undefined;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -6155,7 +6319,7 @@ export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse
 };
 
 function createBaseMoveVirtualMachineRequest(): MoveVirtualMachineRequest {
-  return { name: "", toNode: "", allowRestart: false, dryRun: false };
+  return { name: "", toNode: "", allowRestart: false, dryRun: false, expectedUid: undefined };
 }
 
 export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = {
@@ -6171,6 +6335,9 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
     }
     return writer;
   },
@@ -6220,6 +6387,14 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6250,6 +6425,11 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -6267,6 +6447,9 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -6279,6 +6462,7 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
     message.toNode = object.toNode ?? "";
     message.allowRestart = object.allowRestart ?? false;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -6397,7 +6581,7 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
 };
 
 function createBaseDeleteVirtualMachineRequest(): DeleteVirtualMachineRequest {
-  return { name: "", dryRun: false, keepVolumes: false, force: false };
+  return { name: "", dryRun: false, keepVolumes: false, force: false, expectedUid: undefined };
 }
 
 export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest> = {
@@ -6413,6 +6597,9 @@ export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest
     }
     if (message.force !== false) {
       writer.uint32(32).bool(message.force);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
     }
     return writer;
   },
@@ -6462,6 +6649,14 @@ export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest
             message.force = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6488,6 +6683,11 @@ export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest
         ? globalThis.Boolean(object.keep_volumes)
         : false,
       force: isSet(object.force) ? globalThis.Boolean(object.force) : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -6505,6 +6705,9 @@ export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest
     if (message.force !== false) {
       obj.force = message.force;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -6517,6 +6720,7 @@ export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest
     message.dryRun = object.dryRun ?? false;
     message.keepVolumes = object.keepVolumes ?? false;
     message.force = object.force ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -7833,7 +8037,7 @@ export const ReportKubeVirtResponse: MessageFns<ReportKubeVirtResponse> = {
 };
 
 function createBaseRollbackVirtualMachineRequest(): RollbackVirtualMachineRequest {
-  return { name: "", snapshot: "", restart: false, dryRun: false, requestId: "" };
+  return { name: "", snapshot: "", restart: false, dryRun: false, requestId: "", expectedUid: undefined };
 }
 
 export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineRequest> = {
@@ -7852,6 +8056,9 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     }
     if (message.requestId !== "") {
       writer.uint32(42).string(message.requestId);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(50).string(message.expectedUid);
     }
     return writer;
   },
@@ -7909,6 +8116,14 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
             message.requestId = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7936,6 +8151,11 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
         : isSet(object.request_id)
         ? globalThis.String(object.request_id)
         : "",
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -7956,6 +8176,9 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     if (message.requestId !== "") {
       obj.requestId = message.requestId;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -7971,6 +8194,7 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     message.restart = object.restart ?? false;
     message.dryRun = object.dryRun ?? false;
     message.requestId = object.requestId ?? "";
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -8536,7 +8760,7 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
 };
 
 function createBaseProtectVirtualMachineRequest(): ProtectVirtualMachineRequest {
-  return { name: "", enabled: false, dryRun: false };
+  return { name: "", enabled: false, dryRun: false, expectedUid: undefined, expectedGeneration: undefined };
 }
 
 export const ProtectVirtualMachineRequest: MessageFns<ProtectVirtualMachineRequest> = {
@@ -8549,6 +8773,15 @@ export const ProtectVirtualMachineRequest: MessageFns<ProtectVirtualMachineReque
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.expectedGeneration);
     }
     return writer;
   },
@@ -8590,6 +8823,22 @@ export const ProtectVirtualMachineRequest: MessageFns<ProtectVirtualMachineReque
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8611,6 +8860,16 @@ export const ProtectVirtualMachineRequest: MessageFns<ProtectVirtualMachineReque
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
     };
   },
 
@@ -8625,6 +8884,12 @@ export const ProtectVirtualMachineRequest: MessageFns<ProtectVirtualMachineReque
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
     return obj;
   },
 
@@ -8636,6 +8901,10 @@ export const ProtectVirtualMachineRequest: MessageFns<ProtectVirtualMachineReque
     message.name = object.name ?? "";
     message.enabled = object.enabled ?? false;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
     return message;
   },
 };

@@ -165,6 +165,8 @@ export interface WatchVmSnapshotsRequest {
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -185,6 +187,8 @@ export interface DeleteVmSnapshotRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The snapshot being deleted. */
@@ -1513,7 +1517,7 @@ export const GetVmSnapshotResponse: MessageFns<GetVmSnapshotResponse> = {
 };
 
 function createBaseWatchVmSnapshotsRequest(): WatchVmSnapshotsRequest {
-  return { labelSelector: "", resourceVersion: 0n };
+  return { labelSelector: "", resourceVersion: 0n, includeComputed: undefined };
 }
 
 export const WatchVmSnapshotsRequest: MessageFns<WatchVmSnapshotsRequest> = {
@@ -1526,6 +1530,9 @@ export const WatchVmSnapshotsRequest: MessageFns<WatchVmSnapshotsRequest> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(24).bool(message.includeComputed);
     }
     return writer;
   },
@@ -1559,6 +1566,14 @@ export const WatchVmSnapshotsRequest: MessageFns<WatchVmSnapshotsRequest> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1583,6 +1598,11 @@ export const WatchVmSnapshotsRequest: MessageFns<WatchVmSnapshotsRequest> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -1593,6 +1613,9 @@ export const WatchVmSnapshotsRequest: MessageFns<WatchVmSnapshotsRequest> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
     }
     return obj;
   },
@@ -1606,6 +1629,7 @@ export const WatchVmSnapshotsRequest: MessageFns<WatchVmSnapshotsRequest> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -1727,7 +1751,7 @@ export const WatchVmSnapshotsResponse: MessageFns<WatchVmSnapshotsResponse> = {
 };
 
 function createBaseDeleteVmSnapshotRequest(): DeleteVmSnapshotRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteVmSnapshotRequest: MessageFns<DeleteVmSnapshotRequest> = {
@@ -1737,6 +1761,9 @@ export const DeleteVmSnapshotRequest: MessageFns<DeleteVmSnapshotRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -1770,6 +1797,14 @@ export const DeleteVmSnapshotRequest: MessageFns<DeleteVmSnapshotRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1790,6 +1825,11 @@ export const DeleteVmSnapshotRequest: MessageFns<DeleteVmSnapshotRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -1801,6 +1841,9 @@ export const DeleteVmSnapshotRequest: MessageFns<DeleteVmSnapshotRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -1811,6 +1854,7 @@ export const DeleteVmSnapshotRequest: MessageFns<DeleteVmSnapshotRequest> = {
     const message = createBaseDeleteVmSnapshotRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

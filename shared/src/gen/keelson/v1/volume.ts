@@ -449,6 +449,8 @@ export interface AttachVolumeRequest {
   force: boolean;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The attached volume. */
@@ -465,6 +467,8 @@ export interface DetachVolumeRequest {
   node: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The detached volume. */
@@ -483,6 +487,8 @@ export interface AddReplicaRequest {
   pool: string;
   /** Only check and place. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The volume with one replica more. */
@@ -505,6 +511,8 @@ export interface RemoveReplicaRequest {
   node: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The volume with one replica less. */
@@ -519,6 +527,8 @@ export interface VerifyVolumeRequest {
   volume: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The comparison. */
@@ -535,6 +545,8 @@ export interface ResolveSplitBrainRequest {
   discardNode: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The volume, about to resync. */
@@ -562,7 +574,11 @@ export interface CloneVolumeRequest {
   /** Tenant that owns the new volume; empty takes the volume's. */
   tenant: string;
   /** PersistentVolumeClaim of the new volume, as in CreateVolumeRequest. */
-  kubernetes?: KubernetesObject | undefined;
+  kubernetes?:
+    | KubernetesObject
+    | undefined;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 export interface CloneVolumeRequest_LabelsEntry {
@@ -705,6 +721,8 @@ export interface WatchVolumesRequest {
   resourceVersion: bigint;
   /** Only this volume; empty selects all. */
   name: string;
+  /** Also report changes of status fields that are computed from other resources. */
+  includeComputed?: boolean | undefined;
 }
 
 /** One watch event. */
@@ -727,6 +745,12 @@ export interface ResizeVolumeRequest {
   sizeBytes: bigint;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?: bigint | undefined;
 }
 
 /** The growing volume. */
@@ -752,7 +776,11 @@ export interface MoveReplicaRequest {
   /** Only check and place. */
   dryRun: boolean;
   /** Refuse if the volume is attached on from_node. By default the move waits for the detach. */
-  requireDetached?: boolean | undefined;
+  requireDetached?:
+    | boolean
+    | undefined;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The volume with the move in progress. */
@@ -773,6 +801,8 @@ export interface DeleteVolumeRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The volume being deleted. */
@@ -789,6 +819,12 @@ export interface ProtectVolumeRequest {
   enabled: boolean;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?: bigint | undefined;
 }
 
 /** The changed volume. */
@@ -2403,7 +2439,7 @@ export const Replica: MessageFns<Replica> = {
 };
 
 function createBaseAttachVolumeRequest(): AttachVolumeRequest {
-  return { volume: "", node: "", sharedMs: 0n, force: false, dryRun: false };
+  return { volume: "", node: "", sharedMs: 0n, force: false, dryRun: false, expectedUid: undefined };
 }
 
 export const AttachVolumeRequest: MessageFns<AttachVolumeRequest> = {
@@ -2425,6 +2461,9 @@ export const AttachVolumeRequest: MessageFns<AttachVolumeRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(40).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(50).string(message.expectedUid);
     }
     return writer;
   },
@@ -2482,6 +2521,14 @@ export const AttachVolumeRequest: MessageFns<AttachVolumeRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2509,6 +2556,11 @@ export const AttachVolumeRequest: MessageFns<AttachVolumeRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2529,6 +2581,9 @@ export const AttachVolumeRequest: MessageFns<AttachVolumeRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2542,6 +2597,7 @@ export const AttachVolumeRequest: MessageFns<AttachVolumeRequest> = {
     message.sharedMs = (object.sharedMs !== undefined && object.sharedMs !== null) ? BigInt(object.sharedMs) : 0n;
     message.force = object.force ?? false;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -2616,7 +2672,7 @@ export const AttachVolumeResponse: MessageFns<AttachVolumeResponse> = {
 };
 
 function createBaseDetachVolumeRequest(): DetachVolumeRequest {
-  return { volume: "", node: "", dryRun: false };
+  return { volume: "", node: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DetachVolumeRequest: MessageFns<DetachVolumeRequest> = {
@@ -2629,6 +2685,9 @@ export const DetachVolumeRequest: MessageFns<DetachVolumeRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -2670,6 +2729,14 @@ export const DetachVolumeRequest: MessageFns<DetachVolumeRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2691,6 +2758,11 @@ export const DetachVolumeRequest: MessageFns<DetachVolumeRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2705,6 +2777,9 @@ export const DetachVolumeRequest: MessageFns<DetachVolumeRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2716,6 +2791,7 @@ export const DetachVolumeRequest: MessageFns<DetachVolumeRequest> = {
     message.volume = object.volume ?? "";
     message.node = object.node ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -2790,7 +2866,7 @@ export const DetachVolumeResponse: MessageFns<DetachVolumeResponse> = {
 };
 
 function createBaseAddReplicaRequest(): AddReplicaRequest {
-  return { volume: "", node: "", pool: "", dryRun: false };
+  return { volume: "", node: "", pool: "", dryRun: false, expectedUid: undefined };
 }
 
 export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
@@ -2806,6 +2882,9 @@ export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
     }
     return writer;
   },
@@ -2855,6 +2934,14 @@ export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2877,6 +2964,11 @@ export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2894,6 +2986,9 @@ export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2906,6 +3001,7 @@ export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
     message.node = object.node ?? "";
     message.pool = object.pool ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -3020,7 +3116,7 @@ export const AddReplicaResponse: MessageFns<AddReplicaResponse> = {
 };
 
 function createBaseRemoveReplicaRequest(): RemoveReplicaRequest {
-  return { volume: "", node: "", dryRun: false };
+  return { volume: "", node: "", dryRun: false, expectedUid: undefined };
 }
 
 export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
@@ -3033,6 +3129,9 @@ export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -3074,6 +3173,14 @@ export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3095,6 +3202,11 @@ export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3109,6 +3221,9 @@ export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3120,6 +3235,7 @@ export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
     message.volume = object.volume ?? "";
     message.node = object.node ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -3194,7 +3310,7 @@ export const RemoveReplicaResponse: MessageFns<RemoveReplicaResponse> = {
 };
 
 function createBaseVerifyVolumeRequest(): VerifyVolumeRequest {
-  return { volume: "", dryRun: false };
+  return { volume: "", dryRun: false, expectedUid: undefined };
 }
 
 export const VerifyVolumeRequest: MessageFns<VerifyVolumeRequest> = {
@@ -3204,6 +3320,9 @@ export const VerifyVolumeRequest: MessageFns<VerifyVolumeRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -3237,6 +3356,14 @@ export const VerifyVolumeRequest: MessageFns<VerifyVolumeRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3257,6 +3384,11 @@ export const VerifyVolumeRequest: MessageFns<VerifyVolumeRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3268,6 +3400,9 @@ export const VerifyVolumeRequest: MessageFns<VerifyVolumeRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3278,6 +3413,7 @@ export const VerifyVolumeRequest: MessageFns<VerifyVolumeRequest> = {
     const message = createBaseVerifyVolumeRequest();
     message.volume = object.volume ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -3350,7 +3486,7 @@ export const VerifyVolumeResponse: MessageFns<VerifyVolumeResponse> = {
 };
 
 function createBaseResolveSplitBrainRequest(): ResolveSplitBrainRequest {
-  return { volume: "", discardNode: "", dryRun: false };
+  return { volume: "", discardNode: "", dryRun: false, expectedUid: undefined };
 }
 
 export const ResolveSplitBrainRequest: MessageFns<ResolveSplitBrainRequest> = {
@@ -3363,6 +3499,9 @@ export const ResolveSplitBrainRequest: MessageFns<ResolveSplitBrainRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -3404,6 +3543,14 @@ export const ResolveSplitBrainRequest: MessageFns<ResolveSplitBrainRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3429,6 +3576,11 @@ export const ResolveSplitBrainRequest: MessageFns<ResolveSplitBrainRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3443,6 +3595,9 @@ export const ResolveSplitBrainRequest: MessageFns<ResolveSplitBrainRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3454,6 +3609,7 @@ export const ResolveSplitBrainRequest: MessageFns<ResolveSplitBrainRequest> = {
     message.volume = object.volume ?? "";
     message.discardNode = object.discardNode ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -3538,6 +3694,7 @@ function createBaseCloneVolumeRequest(): CloneVolumeRequest {
     replicas: 0,
     tenant: "",
     kubernetes: undefined,
+    expectedUid: undefined,
   };
 }
 
@@ -3572,6 +3729,9 @@ export const CloneVolumeRequest: MessageFns<CloneVolumeRequest> = {
     }
     if (message.kubernetes !== undefined) {
       KubernetesObject.encode(message.kubernetes, writer.uint32(74).fork()).join();
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(82).string(message.expectedUid);
     }
     return writer;
   },
@@ -3664,6 +3824,14 @@ export const CloneVolumeRequest: MessageFns<CloneVolumeRequest> = {
             message.kubernetes = KubernetesObject.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3712,6 +3880,11 @@ export const CloneVolumeRequest: MessageFns<CloneVolumeRequest> = {
       replicas: isSet(object.replicas) ? globalThis.Number(object.replicas) : 0,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
       kubernetes: isSet(object.kubernetes) ? KubernetesObject.fromJSON(object.kubernetes) : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3750,6 +3923,9 @@ export const CloneVolumeRequest: MessageFns<CloneVolumeRequest> = {
     if (message.kubernetes !== undefined) {
       obj.kubernetes = KubernetesObject.toJSON(message.kubernetes);
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3777,6 +3953,7 @@ export const CloneVolumeRequest: MessageFns<CloneVolumeRequest> = {
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -5097,7 +5274,7 @@ export const GetVolumeResponse: MessageFns<GetVolumeResponse> = {
 };
 
 function createBaseWatchVolumesRequest(): WatchVolumesRequest {
-  return { labelSelector: "", resourceVersion: 0n, name: "" };
+  return { labelSelector: "", resourceVersion: 0n, name: "", includeComputed: undefined };
 }
 
 export const WatchVolumesRequest: MessageFns<WatchVolumesRequest> = {
@@ -5113,6 +5290,9 @@ export const WatchVolumesRequest: MessageFns<WatchVolumesRequest> = {
     }
     if (message.name !== "") {
       writer.uint32(26).string(message.name);
+    }
+    if (message.includeComputed !== undefined) {
+      writer.uint32(32).bool(message.includeComputed);
     }
     return writer;
   },
@@ -5154,6 +5334,14 @@ export const WatchVolumesRequest: MessageFns<WatchVolumesRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.includeComputed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5179,6 +5367,11 @@ export const WatchVolumesRequest: MessageFns<WatchVolumesRequest> = {
         ? BigInt(object.resource_version)
         : 0n,
       name: isSet(object.name) ? globalThis.String(object.name) : "",
+      includeComputed: isSet(object.includeComputed)
+        ? globalThis.Boolean(object.includeComputed)
+        : isSet(object.include_computed)
+        ? globalThis.Boolean(object.include_computed)
+        : undefined,
     };
   },
 
@@ -5193,6 +5386,9 @@ export const WatchVolumesRequest: MessageFns<WatchVolumesRequest> = {
     if (message.name !== "") {
       obj.name = message.name;
     }
+    if (message.includeComputed !== undefined) {
+      obj.includeComputed = message.includeComputed;
+    }
     return obj;
   },
 
@@ -5206,6 +5402,7 @@ export const WatchVolumesRequest: MessageFns<WatchVolumesRequest> = {
       ? BigInt(object.resourceVersion)
       : 0n;
     message.name = object.name ?? "";
+    message.includeComputed = object.includeComputed ?? undefined;
     return message;
   },
 };
@@ -5323,7 +5520,7 @@ export const WatchVolumesResponse: MessageFns<WatchVolumesResponse> = {
 };
 
 function createBaseResizeVolumeRequest(): ResizeVolumeRequest {
-  return { name: "", sizeBytes: 0n, dryRun: false };
+  return { name: "", sizeBytes: 0n, dryRun: false, expectedUid: undefined, expectedGeneration: undefined };
 }
 
 export const ResizeVolumeRequest: MessageFns<ResizeVolumeRequest> = {
@@ -5339,6 +5536,15 @@ export const ResizeVolumeRequest: MessageFns<ResizeVolumeRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.expectedGeneration);
     }
     return writer;
   },
@@ -5380,6 +5586,22 @@ export const ResizeVolumeRequest: MessageFns<ResizeVolumeRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5405,6 +5627,16 @@ export const ResizeVolumeRequest: MessageFns<ResizeVolumeRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
     };
   },
 
@@ -5419,6 +5651,12 @@ export const ResizeVolumeRequest: MessageFns<ResizeVolumeRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
     return obj;
   },
 
@@ -5430,6 +5668,10 @@ export const ResizeVolumeRequest: MessageFns<ResizeVolumeRequest> = {
     message.name = object.name ?? "";
     message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
     return message;
   },
 };
@@ -5522,7 +5764,15 @@ export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
 };
 
 function createBaseMoveReplicaRequest(): MoveReplicaRequest {
-  return { volume: "", fromNode: "", toNode: "", toPool: "", dryRun: false, requireDetached: undefined };
+  return {
+    volume: "",
+    fromNode: "",
+    toNode: "",
+    toPool: "",
+    dryRun: false,
+    requireDetached: undefined,
+    expectedUid: undefined,
+  };
 }
 
 export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
@@ -5544,6 +5794,9 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     }
     if (message.requireDetached !== undefined) {
       writer.uint32(48).bool(message.requireDetached);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(58).string(message.expectedUid);
     }
     return writer;
   },
@@ -5609,6 +5862,14 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
             message.requireDetached = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5649,6 +5910,11 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
         : isSet(object.require_detached)
         ? globalThis.Boolean(object.require_detached)
         : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -5672,6 +5938,9 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     if (message.requireDetached !== undefined) {
       obj.requireDetached = message.requireDetached;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -5686,6 +5955,7 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     message.toPool = object.toPool ?? "";
     message.dryRun = object.dryRun ?? false;
     message.requireDetached = object.requireDetached ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -5800,7 +6070,7 @@ export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
 };
 
 function createBaseDeleteVolumeRequest(): DeleteVolumeRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteVolumeRequest: MessageFns<DeleteVolumeRequest> = {
@@ -5810,6 +6080,9 @@ export const DeleteVolumeRequest: MessageFns<DeleteVolumeRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
     }
     return writer;
   },
@@ -5843,6 +6116,14 @@ export const DeleteVolumeRequest: MessageFns<DeleteVolumeRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5863,6 +6144,11 @@ export const DeleteVolumeRequest: MessageFns<DeleteVolumeRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -5874,6 +6160,9 @@ export const DeleteVolumeRequest: MessageFns<DeleteVolumeRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -5884,6 +6173,7 @@ export const DeleteVolumeRequest: MessageFns<DeleteVolumeRequest> = {
     const message = createBaseDeleteVolumeRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -5958,7 +6248,7 @@ export const DeleteVolumeResponse: MessageFns<DeleteVolumeResponse> = {
 };
 
 function createBaseProtectVolumeRequest(): ProtectVolumeRequest {
-  return { name: "", enabled: false, dryRun: false };
+  return { name: "", enabled: false, dryRun: false, expectedUid: undefined, expectedGeneration: undefined };
 }
 
 export const ProtectVolumeRequest: MessageFns<ProtectVolumeRequest> = {
@@ -5971,6 +6261,15 @@ export const ProtectVolumeRequest: MessageFns<ProtectVolumeRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.expectedGeneration);
     }
     return writer;
   },
@@ -6012,6 +6311,22 @@ export const ProtectVolumeRequest: MessageFns<ProtectVolumeRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6033,6 +6348,16 @@ export const ProtectVolumeRequest: MessageFns<ProtectVolumeRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
     };
   },
 
@@ -6047,6 +6372,12 @@ export const ProtectVolumeRequest: MessageFns<ProtectVolumeRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
     return obj;
   },
 
@@ -6058,6 +6389,10 @@ export const ProtectVolumeRequest: MessageFns<ProtectVolumeRequest> = {
     message.name = object.name ?? "";
     message.enabled = object.enabled ?? false;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
     return message;
   },
 };
