@@ -47,6 +47,8 @@ export async function connect(options: ConnectOptions = {}): Promise<Keelson> {
   const channel = createChannel({
     servers,
     authorityPem,
+    // With several addresses, calling the leader directly saves a hop.
+    acceptsForwarding: servers.length === 1,
     reports: placementReportJson,
     ...(token !== undefined && { token }),
   })

@@ -15,6 +15,10 @@ import { watchRevocation } from './revocation.ts'
 
 /** Request header that accepts a server's last known state if the current state is unavailable. */
 export const LAST_KNOWN_HEADER = 'keelson-recall'
+/** Request header of a client that finds the leader itself: a standby refuses, not forwards. */
+export const LEADER_ONLY_HEADER = 'keelson-leader-only'
+/** Request header that makes the retry of a change safe. */
+export const IDEMPOTENCY_KEY_HEADER = 'idempotency-key'
 /** Header of an answer that is old: the revision it shows. */
 export const REVISION_HEADER = 'keelson-revision'
 

@@ -28,6 +28,8 @@ interface ServersOptions extends LimitOptions {
   readonly addressBook?: AddressBook | undefined
   /** How long to wait for one server's handshake before trying the next; 5 s by default. */
   readonly connectTimeoutMs?: number
+  /** Lets a standby forward calls. By default it refuses them, and the next server is tried. */
+  readonly acceptsForwarding?: boolean
   /** Bearer token of a user. */
   readonly token?: string
   readonly reports?: ReportCodec
@@ -58,6 +60,7 @@ export interface Channel {
   avoid(connection: Connection): void
   readonly connectTimeoutMs: number
   readonly addressBook?: AddressBook
+  readonly acceptsForwarding?: boolean
   readonly reports: ReportCodec | undefined
   /** Cancels calls under way and closes every connection. */
   close(): void
@@ -65,9 +68,9 @@ export interface Channel {
 
 /** Makes a channel; it connects when first used. Raises INVALID_ARGUMENT without a server. */
 export function createChannel(options: ChannelOptions): Channel {
-  const { addressBook, connectTimeoutMs, reports } = options
+  const { acceptsForwarding = false, addressBook, connectTimeoutMs, reports } = options
   const connections = options.servers.map((address) => connection(address, options))
-  const channel = channelOver(connections, { connectTimeoutMs, reports })
+  const channel = { ...channelOver(connections, { connectTimeoutMs, reports }), acceptsForwarding }
   return addressBook ? withLearned(channel, addressBook, options) : channel
 }
 

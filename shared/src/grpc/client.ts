@@ -9,6 +9,7 @@ import * as grpc from '@grpc/grpc-js'
 import { errorChain, KeelsonError } from '../errors/index.ts'
 import { LONGEST_TIMER_MS } from '../runtime/index.ts'
 import { COORDINATORS_HEADER } from './address-book.ts'
+import { LEADER_ONLY_HEADER } from './calls.ts'
 import type { Channel, Connection } from './channel.ts'
 import { createDuplexSession, type DuplexSession } from './duplex.ts'
 import type { DuplexMethod, StreamMethod, UnaryMethod } from './methods.ts'
@@ -216,7 +217,7 @@ async function onAnyServer<T>(
  * Resolves when the connection is up, or has just failed: then the call itself learns why. Raises
  * UNAVAILABLE when neither has happened at `limit`, as with a host that drops packets.
  */
-async function connected(
+export async function connected(
   { address, client }: Connection,
   limit: number,
   { signal }: CallOptions,
@@ -278,7 +279,7 @@ function deadlineOf({ timeoutMs }: CallOptions): number {
 }
 
 /** Older servers overflow on a long timeout, which is rounded up to seconds on the wire. */
-function sentDeadline(deadline: number): grpc.CallOptions {
+export function sentDeadline(deadline: number): grpc.CallOptions {
   return deadline - Date.now() < LONGEST_TIMER_MS - 1_000 ? { deadline } : {}
 }
 
@@ -290,6 +291,7 @@ function learnFrom({ addressBook }: Channel, metadata: grpc.Metadata): void {
 function metadataOf(channel: Channel, options: CallOptions): grpc.Metadata {
   const metadata = new grpc.Metadata()
   metadata.set(TRAILER_LIMIT_HEADER, String(MAX_TRAILER_BYTES))
+  if (!channel.acceptsForwarding) metadata.set(LEADER_ONLY_HEADER, 'yes')
   if (channel.addressBook) metadata.set(COORDINATORS_HEADER, 'yes')
   for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.set(name, value)
   return metadata

@@ -27,6 +27,7 @@ import {
   type UnaryHandler,
 } from './calls.ts'
 import type { CertificateSource } from './certificates.ts'
+import { createCallForwarder, type ForwardOptions } from './forward.ts'
 import { type CallArrival, dispatchCall, type ServedMethod } from './handlers.ts'
 import { KEEPALIVE, type LimitOptions, MESSAGE_LIMIT_BYTES, transportLimits } from './limits.ts'
 import type { DuplexMethod, Method, ServiceMethods, StreamMethod, UnaryMethod } from './methods.ts'
@@ -37,6 +38,7 @@ import { dispatchWebRequest, type WebListener } from './web.ts'
 /** What a server needs. */
 export interface ServerOptions
   extends HandlerOptions,
+    ForwardOptions,
     LimitOptions,
     Pick<PortHandlers, 'certificateFor'> {
   /** "host:port"; port 0 takes a free one. */
@@ -106,7 +108,11 @@ export function createServer(options: ServerOptions): Server {
   const methods = new Map<string, ServedMethod>()
   const offered: PortMethod[] = []
   const web = options.web?.({ ...taking, limits: { keepalive, maxMessageBytes }, methods })
-  const take = (...call: CallArrival) => void dispatchCall(taking, methods.get(call[0].path)!, call)
+  const forwarder = createCallForwarder(options)
+  function take(...call: CallArrival): void {
+    const served = methods.get(call[0].path)!
+    if (!forwarder.forward(served.method, call)) void dispatchCall(taking, served, call)
+  }
   const takers: PortHandlers = {
     call: divert ? (...call) => divert(call[0], call[1], () => take(...call)) : take,
     request: web && ((head, lane) => dispatchWebRequest(web, head, lane)),
@@ -145,6 +151,7 @@ export function createServer(options: ServerOptions): Server {
 
     async close(graceMs) {
       calls.endStreams(new KeelsonError('UNAVAILABLE', 'the server is shutting down'))
+      forwarder.close()
       await port?.close(graceMs)
     },
   }

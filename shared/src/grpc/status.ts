@@ -108,6 +108,11 @@ export function isSafeToRetryElsewhere(error: ServiceError): boolean {
   return answer.reason !== ('outcome-unknown' satisfies Reason)
 }
 
+/** Whether one of our servers sent the error, and not the transport. */
+export function isFromServer(error: ServiceError): boolean {
+  return decodeStatus(error) !== undefined
+}
+
 /** An error that the server did not send: the connection's, or this side's own. */
 function localError(code: Code, error: ServiceError, address: string): KeelsonError {
   const said = error.details || error.message

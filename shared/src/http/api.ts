@@ -1,9 +1,11 @@
 /**
  * Routes HTTP requests to health checks, the JSON API and the console's files, and checks access.
  */
-import { type KeelsonError, suggestion } from '../errors/index.ts'
+import { readFile } from 'node:fs/promises'
+import { KeelsonError, suggestion } from '../errors/index.ts'
 import {
   callEndedError,
+  type ForwardOptions,
   type IncomingCall,
   publicStatus,
   type Served,
@@ -12,7 +14,7 @@ import {
   type WebRequest,
 } from '../grpc/index.ts'
 import { createIncomingCall } from './call.ts'
-import { type ForwardTarget, forwardRequest, mayForward } from './forward.ts'
+import { forwardRequest, mayForward } from './forward.ts'
 import { createJsonLinesWriter } from './lines.ts'
 import { readMessage, writeMessage } from './message.ts'
 import { createReply, type Reply } from './reply.ts'
@@ -20,15 +22,11 @@ import type { StaticFileHandler } from './static-files.ts'
 import { HttpError } from './status.ts'
 
 /** What the API does not know by itself. */
-export interface HttpApiOptions {
+export interface HttpApiOptions extends ForwardOptions {
   /** Raises why this server does not answer requests at present. */
   readonly checkReady: () => void
   /** Whose cookies count. */
   readonly clusterId: string
-  /** The server that answers instead of this one, if any. */
-  readonly elsewhere?: () => ForwardTarget | undefined
-  /** Headers that identify the client to that server. */
-  readonly forwardingHeaders?: (peer: string) => Readonly<Record<string, string>>
   /** Files for browsers. */
   readonly pages?: StaticFileHandler
 }
@@ -38,13 +36,14 @@ const PREFIX = '/keelson.v1.'
 /** Longer paths are not compared with the ones there are: it would take long. */
 const LONGEST_PATH = 100
 
-/** Answers `/healthz`, `/readyz`, `POST /keelson.v1.<Service>/<Method>`, and pages to browsers. */
+/** Answers `/healthz`, `/readyz`, `/openapi.json`, the methods' routes, and pages to browsers. */
 export function createHttpApi(options: HttpApiOptions): (served: Served) => WebListener {
   return (served) => async (request, response) => {
     const reply = createReply(response, served.reports)
     const path = request.url.replace(/\?.*/s, '')
     if (path === '/healthz') return reply.text(200, 'ok')
     if (path === '/readyz') return readiness(reply, options)
+    if (path === '/openapi.json') return describeApi(reply)
     if (options.pages?.(request, response)) return
     try {
       checkOrigin(request)
@@ -61,6 +60,18 @@ export function createHttpApi(options: HttpApiOptions): (served: Served) => WebL
       // `calls` lets nothing else through.
       reply.refuse(error as KeelsonError)
     }
+  }
+}
+
+let openApi: Promise<string> | undefined
+
+async function describeApi(reply: Reply): Promise<void> {
+  try {
+    openApi ??= readFile(new URL('../gen/openapi.json', import.meta.url), 'utf8')
+    reply.json(200, await openApi)
+  } catch (cause) {
+    openApi = undefined
+    reply.refuse(new KeelsonError('INTERNAL', 'cannot read openapi.json', { cause }))
   }
 }
 

@@ -4,8 +4,13 @@
  */
 import { request as send } from 'node:https'
 import { pipeline } from 'node:stream'
-import { KeelsonError } from '../errors/index.ts'
-import { LAST_KNOWN_HEADER, type WebRequest } from '../grpc/index.ts'
+import {
+  type ForwardTarget,
+  LAST_KNOWN_HEADER,
+  LEADER_ONLY_HEADER,
+  leaderUnreachable,
+  type WebRequest,
+} from '../grpc/index.ts'
 import type { Reply } from './reply.ts'
 
 /** Says that a request came this way already: two that take each other for the leader end here. */
@@ -13,16 +18,11 @@ const FORWARDED = 'keelson-forwarded'
 /** Headers of a connection, not of a request or an answer. */
 const OF_CONNECTION = /^(:.*|connection|keep-alive|proxy-connection|transfer-encoding|upgrade)$/
 
-/** The server to forward to, and its CA. */
-export interface ForwardTarget {
-  /** "host:port". */
-  readonly address: string
-  readonly authorityPem: string
-}
-
 /** Whether another server may answer. Who takes what was last known gets that here. */
 export function mayForward({ headers }: WebRequest): boolean {
-  return headers[FORWARDED] === undefined && headers[LAST_KNOWN_HEADER] === undefined
+  return [FORWARDED, LAST_KNOWN_HEADER, LEADER_ONLY_HEADER].every(
+    (name) => headers[name] === undefined,
+  )
 }
 
 /** Lets another server answer; it sees the request as this one does. */
@@ -48,10 +48,12 @@ export function forwardRequest(
     // Whatever breaks ends both sides; who reads sees a body that is cut off.
     pipeline(answer, response, () => undefined)
   })
-  sent.on('error', (cause) => {
-    const why = `the leader at ${address} is not responding`
-    reply.refuse(new KeelsonError('UNAVAILABLE', why, { cause }))
+  let isConnected = false
+  sent.on('socket', (socket) => {
+    isConnected = sent.reusedSocket
+    if (!isConnected) socket.once('secureConnect', () => (isConnected = true))
   })
+  sent.on('error', (cause) => reply.refuse(leaderUnreachable(address, isConnected, cause)))
   response.on('close', () => sent.destroy())
   pipeline(request.body, sent, () => undefined)
 }
