@@ -2,7 +2,8 @@
  * The CLI's coordinator client: calls, streams that survive a restart, and waiting for resources.
  */
 
-export { type Follow, follow, listPages, type Page } from '@keelson/shared/client'
+export { type Follow, follow, followWatch, listPages, type Page } from '@keelson/shared/client'
 export * from './client.ts'
+export { withRequestId } from './request-id.ts'
 export { readVmDefaults } from './vm-defaults.ts'
 export * from './wait.ts'

@@ -4,7 +4,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { StreamMethod } from '@keelson/shared/grpc'
 import { matchesName } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { follow } from '../client/index.ts'
+import { followWatch } from '../client/index.ts'
 import type { Column } from '../output/index.ts'
 import { formatChangeType, type Kind, subjectOf } from '../resource/index.ts'
 import { liveOutput, type Session, streamEnd } from '../verb/index.ts'
@@ -41,11 +41,9 @@ export function watchSteps<Response extends WatchResponse>(
   end: AbortSignal,
   open: (from: bigint, signal: AbortSignal) => AsyncIterable<Response>,
 ): AsyncGenerator<Response, void, undefined> {
-  return follow<Response>({
+  return followWatch<Response>({
     open,
-    position: (step) => step.resourceVersion,
     from: 0n,
-    endsListing: ({ type }) => type === WatchType.WATCH_TYPE_BOOKMARK,
     clock: terminal.clock,
     signal: AbortSignal.any([terminal.signal, end]),
     patient: false,

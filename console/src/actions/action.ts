@@ -22,6 +22,8 @@ export interface Managed extends Named {
 export interface RunContext {
   /** Aborted when the dialog closes. */
   readonly signal: AbortSignal
+  /** The same for every attempt from one dialog, so that a retry does not act twice. */
+  readonly requestId?: string
   /** Shows a progress bar, from 0 to 1. */
   readonly onProgress?: (fraction: number) => void
   /** Shows a secret that cannot be read again, such as a new token. */

@@ -27,6 +27,7 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
   const [things] = useState(rows)
   const [confirmed, setConfirmed] = useState('')
   const [isDoing, setDoing] = useState(false)
+  const [requestId] = useState(() => crypto.randomUUID())
   const [done, setDone] = useState<readonly Outcome<Row>[]>()
   const [progress, onProgress] = useState<number>()
   const [secret, onSecret] = useState('')
@@ -67,7 +68,7 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
     if (invalid[0]) focusField(invalid[0].name)
     if (!dryRun || hindrance !== undefined || isDoing) return
     setDoing(true)
-    const context = { signal: abort.signal, onProgress, onSecret }
+    const context = { signal: abort.signal, requestId, onProgress, onSecret }
     setDone(await runAll(action, possible, dryRun.values, false, context))
     refetchQueries()
   }

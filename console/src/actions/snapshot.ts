@@ -32,8 +32,8 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     method: 'RollbackSnapshot',
     commandOf: ({ meta }) => cli('snapshot rollback', [meta.name]),
     loses: true,
-    async run({ meta, spec }, _, dryRun) {
-      await callApi(rollbackSnapshot, { snapshot: meta.name, dryRun })
+    async run({ meta, spec }, _, dryRun, { requestId = '' }) {
+      await callApi(rollbackSnapshot, { snapshot: meta.name, dryRun, requestId })
       return `data written to ${spec.volume} after the snapshot is lost`
     },
   },

@@ -117,12 +117,13 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
     ],
     commandOf: ({ meta, spec }, { restart }) =>
       cli('vm rollback', [spec.virtualMachine, meta.name], { restart: restart === 'yes' }),
-    async run({ meta, spec }, { restart }, dryRun) {
+    async run({ meta, spec }, { restart }, dryRun, { requestId = '' }) {
       await callApi(rollbackVirtualMachine, {
         name: spec.virtualMachine,
         snapshot: meta.name,
         restart: restart === 'yes',
         dryRun,
+        requestId,
       })
       return `${meta.name}: data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost`
     },

@@ -5,17 +5,20 @@ import {
   type Channel,
   callStream,
   callUnary,
+  IDEMPOTENCY_KEY_HEADER,
   type ServiceMethods,
   type StreamMethod,
   type UnaryMethod,
 } from '../grpc/index.ts'
 import { systemClock } from '../runtime/index.ts'
-import { follow } from './follow.ts'
+import { followWatch } from './watch.ts'
 
 /** What a single call may be given besides its request. */
 export interface CallSettings {
   /** Ends the call. */
   readonly signal?: AbortSignal
+  /** A change that is repeated with the same key, such as a UUID, is applied only once. */
+  readonly idempotencyKey?: string
 }
 
 /** One RPC as a function: a promise of its response, or for a stream an iterable of them. */
@@ -127,9 +130,11 @@ function callOf(calling: Calling, name: string, method: ServiceMethods[string]) 
   const { channel, timeoutMs } = calling
   const { fromPartial } = requestOf(name)
   if (!method.responseStream)
-    return async (given: object = {}, { signal }: CallSettings = {}) => {
+    return async (given: object = {}, { idempotencyKey, signal }: CallSettings = {}) => {
       const unary = method as UnaryMethod<object, object>
-      const options = { timeoutMs, ...(signal && { signal }) }
+      const metadata: Record<string, string> = {}
+      if (idempotencyKey !== undefined) metadata[IDEMPOTENCY_KEY_HEADER] = idempotencyKey
+      const options = { metadata, timeoutMs, ...(signal && { signal }) }
       return callUnary(channel, unary, fromPartial(given), options)
     }
   return (given: object = {}, { signal = new AbortController().signal }: CallSettings = {}) => {
@@ -144,11 +149,9 @@ function callOf(calling: Calling, name: string, method: ServiceMethods[string]) 
         },
       )
     if (!('resourceVersion' in request)) return open({}, signal)
-    return follow<Step>({
+    return followWatch<Step>({
       open: (resourceVersion, until) => open({ resourceVersion }, until),
-      position: ({ resourceVersion }) => resourceVersion,
       from: request.resourceVersion as bigint,
-      endsListing: ({ type }) => type === api.WatchType.WATCH_TYPE_BOOKMARK,
       clock: systemClock,
       signal,
       patient: false,

@@ -5,6 +5,7 @@ import {
   SnapshotStage,
   WatchType,
 } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   createFakeCluster,
@@ -119,6 +120,33 @@ describe('snapshot rollback', () => {
     }
     await cluster.run('snapshot rollback monday --request-id job-7 --no-wait')
     expect(ids).toEqual(['job-7'])
+  })
+
+  it('prints its own request ID if the outcome is unknown', async () => {
+    let sent = ''
+    cluster.services = {
+      snapshots: {
+        async rollbackSnapshot({ requestId }) {
+          sent = requestId
+          throw new KeelsonError('UNAVAILABLE', 'lost the store', { reason: 'outcome-unknown' })
+        },
+      },
+    }
+    const { stderr } = await cluster.run('snapshot rollback monday')
+    expect(sent).toHaveLength(36)
+    expect(stderr).toContain(`add --request-id ${sent}`)
+  })
+
+  it('joins a rollback that is running', async () => {
+    cluster.services = {
+      snapshots: {
+        async rollbackSnapshot({ requestId }) {
+          if (requestId === '') return { volume: sampleVolume(), operation: 'op-1' }
+          throw new KeelsonError('FAILED_PRECONDITION', 'it is rolling back', { reason: 'in-use' })
+        },
+      },
+    }
+    expect((await cluster.run('snapshot rollback monday --no-wait')).code).toBe(0)
   })
 
   it('waits for the operation and shows the volume', async () => {

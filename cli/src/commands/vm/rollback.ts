@@ -6,6 +6,7 @@ import {
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { qualifiedName, scopeOf } from '@keelson/shared/model'
+import { withRequestId } from '../../client/index.ts'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import {
   argument,
@@ -43,34 +44,36 @@ export const rollback: Verb = defineVerb({
     'vm rollback web before-upgrade --dry-run',
     'vm rollback web before-upgrade --restart',
   ],
-  async run({ args, flags: { dryRun, requestId = '', restart, wait }, session }) {
-    const { name } = args
-    const snapshot = qualifiedName(scopeOf(name), args.snapshot)
-    const client = await session.client()
-    const { getVirtualMachine, rollbackVirtualMachine } = VirtualMachineServiceService
-    const response = await client.call(rollbackVirtualMachine, {
-      name,
-      snapshot,
-      restart,
-      dryRun,
-      requestId,
-    })
-    for (const volume of response.detachedVolumes)
-      session.progress.warn(`volume/${volume} is not in the snapshot: the rollback detaches it`)
-    if (dryRun || !wait) {
-      const outcome = `${dryRun ? 'would be' : 'is being'} rolled back to vm-snapshot/${snapshot}`
-      const json = RollbackVirtualMachineResponse.toJSON(response)
-      return session.print(outcomeView(`vm/${name}`, outcome, json))
-    }
-    const { message } = await waitForOperation(session, response.operation)
-    const { virtualMachine } = await client.call(getVirtualMachine, { name })
-    // The retry of a completed rollback has no run policy to restore.
-    const runPolicy = response.virtualMachine?.status?.rollback?.runPolicy ?? HALTED
-    if (runPolicy !== HALTED && virtualMachine?.spec?.runPolicy === HALTED)
-      throw new KeelsonError('ABORTED', `VM "${name}" was ${message}`, {
-        details: [`keelson vm start ${name}`],
+  run: ({ args, flags, session }) =>
+    withRequestId(flags, session.progress, async (requestId) => {
+      const { dryRun, restart, wait } = flags
+      const { name } = args
+      const snapshot = qualifiedName(scopeOf(name), args.snapshot)
+      const client = await session.client()
+      const { getVirtualMachine, rollbackVirtualMachine } = VirtualMachineServiceService
+      const response = await client.call(rollbackVirtualMachine, {
+        name,
+        snapshot,
+        restart,
+        dryRun,
+        requestId,
       })
-    const json = RollbackVirtualMachineResponse.toJSON({ ...response, virtualMachine })
-    await session.print(rowView(vmKind, virtualMachine, json))
-  },
+      for (const volume of response.detachedVolumes)
+        session.progress.warn(`volume/${volume} is not in the snapshot: the rollback detaches it`)
+      if (dryRun || !wait) {
+        const outcome = `${dryRun ? 'would be' : 'is being'} rolled back to vm-snapshot/${snapshot}`
+        const json = RollbackVirtualMachineResponse.toJSON(response)
+        return session.print(outcomeView(`vm/${name}`, outcome, json))
+      }
+      const { message } = await waitForOperation(session, response.operation)
+      const { virtualMachine } = await client.call(getVirtualMachine, { name })
+      // The retry of a completed rollback has no run policy to restore.
+      const runPolicy = response.virtualMachine?.status?.rollback?.runPolicy ?? HALTED
+      if (runPolicy !== HALTED && virtualMachine?.spec?.runPolicy === HALTED)
+        throw new KeelsonError('ABORTED', `VM "${name}" was ${message}`, {
+          details: [`keelson vm start ${name}`],
+        })
+      const json = RollbackVirtualMachineResponse.toJSON({ ...response, virtualMachine })
+      await session.print(rowView(vmKind, virtualMachine, json))
+    }),
 })
