@@ -161,7 +161,7 @@ describe.each(versions)('what version %s has left', (version) => {
 function wanted(answers: Answers, list: string): unknown[] {
   const call = Object.values(answers).find((answer) => Array.isArray(answer?.[list]))
   return call[list].map(({ meta, spec }: Answer) => {
-    const { createdAt: _, resourceVersion: __, ...named } = meta
+    const { createdAt: _, resourceVersion: __, qualifiedName: ___, ...named } = meta
     return { ...named, spec }
   })
 }

@@ -5,14 +5,14 @@ import { readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messagesOf } from '@keelson/shared/contract'
-import type { CallContext } from '@keelson/shared/grpc'
+import { type CallContext, IDEMPOTENCY_KEY_HEADER } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
-import type { Finding } from '@keelson/shared/model'
+import type { Finding, Role } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
 import { rpcMethodName } from '../../coordinator/src/api/authorization.ts'
 import { servedMethods } from '../../coordinator/src/api/fixture.ts'
-import type { Term } from '../../coordinator/src/api/index.ts'
+import { type Term, withIdempotencyKeys } from '../../coordinator/src/api/index.ts'
 import type { ApiOptions } from '../../coordinator/src/api/serve.ts'
 import { runQueryInline } from '../../coordinator/src/server/placement-worker/index.ts'
 import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/server/terms.ts'
@@ -30,7 +30,19 @@ const CA_PEM = readFileSync(new URL('../e2e/foreign-ca.pem', import.meta.url), '
 export type Records = Map<string, string>
 
 /** Calls a method with a request in proto3 JSON, as a tenant or else as the administrator. */
-export type Call = (method: string, request: object, tenant?: string) => Promise<object>
+export type Call = (
+  method: string,
+  request: object,
+  tenant?: string,
+  options?: CallOptions,
+) => Promise<object>
+
+interface CallOptions {
+  readonly idempotencyKey?: string
+  readonly role?: Role
+  /** Ends a stream. */
+  readonly signal?: AbortSignal
+}
 
 /** Nodes n0 to n3, each with a pool. */
 export interface TestCluster extends AsyncDisposable {
@@ -51,6 +63,8 @@ export interface TestCluster extends AsyncDisposable {
   records(): Promise<Records>
   /** Replaces the coordinator with one on these records. No agent is connected to it. */
   restart(records: Records): Promise<void>
+  /** A new leader takes over the same store, and the agents reconnect. */
+  failOver(): Promise<void>
   connect(agents?: readonly TestAgent[]): Promise<void>
 }
 
@@ -74,8 +88,9 @@ export async function startCluster({
     level: 'warn',
     write: (line) => problems.push(line),
   })
+  let disk = createMemoryDisk()
   async function start(records: Records): Promise<Terms> {
-    const store = openMemoryStore(createMemoryDisk())
+    const store = openMemoryStore(disk)
     for (const [key, value] of records)
       await store.commit({ guards: [], operations: [{ type: 'put', key, value }] })
     return startTerms({
@@ -119,8 +134,8 @@ export async function startCluster({
     get state() {
       return terms.current().pipeline.state
     },
-    async call(method, request, tenant) {
-      const answer = await call(method, request, tenant)
+    async call(...args) {
+      const answer = await call(...args)
       await settle()
       return answer
     },
@@ -137,7 +152,13 @@ export async function startCluster({
     },
     async restart(records) {
       await terms.stop()
+      disk = createMemoryDisk()
       terms = await start(records)
+    },
+    async failOver() {
+      await terms.stop()
+      terms = await start(new Map())
+      await cluster.connect()
     },
     async connect(some = agents) {
       for (const agent of some) await agent.connect(terms.current())
@@ -150,23 +171,27 @@ export async function startCluster({
 }
 
 function serve(parts: Pick<ApiOptions, 'clock' | 'rng' | 'current' | 'uploads'>): Call {
-  const services = servedMethods({
-    ...parts,
-    address: () => 'c1:7443',
-    ask: runQueryInline,
-    caExpiresAt: () => Date.UTC(2100, 0),
-    library: new Map(),
-    startMs: () => 1,
-    version: '1',
-  })
+  const services = servedMethods(
+    {
+      ...parts,
+      address: () => 'c1:7443',
+      ask: runQueryInline,
+      caExpiresAt: () => Date.UTC(2100, 0),
+      library: new Map(),
+      startMs: () => 1,
+      version: '1',
+    },
+    (server) => withIdempotencyKeys(server, parts.current),
+  )
   const methods = new Map(
     [...services.values()].flat().map((one) => [rpcMethodName(one[0].path), one]),
   )
-  const { signal } = new AbortController()
-  return async (name, request, tenant) => {
+  const never = new AbortController().signal
+  return async (name, request, tenant, { idempotencyKey, role = 'admin', signal = never } = {}) => {
     const [method, handle] = methods.get(name)!
-    const identity = { kind: 'user', name: 'test', role: 'admin', ...(tenant && { tenant }) }
-    const context = { identity, method: method.path, signal } as CallContext
+    const identity = { kind: 'user', name: 'test', role, ...(tenant && { tenant }) }
+    const header = (key: string) => (key === IDEMPOTENCY_KEY_HEADER ? idempotencyKey : undefined)
+    const context = { header, identity, method: method.path, signal } as CallContext
     return (await handle(messagesOf(method).request.fromJSON(request), context)) as object
   }
 }

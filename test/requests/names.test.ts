@@ -87,7 +87,9 @@ describe('a tenant', () => {
     async (plural) => {
       const answer = await call(`List${plural}`, {}, 'shop')
       expect(Object.values(answer)[0]).not.toEqual([])
-      expect(textOf(answer)).not.toMatch(/bank|[" /]shop\//)
+      expect(textOf(answer).replaceAll('"qualifiedName":"shop/', '')).not.toMatch(
+        /bank|[" /]shop\//,
+      )
     },
   )
 
@@ -184,6 +186,41 @@ describe('the administrator', () => {
       code: 'NOT_FOUND',
     })
     expect(await names('Volumes', { nameFilter: 'scratch' })).toEqual(['shop/scratch'])
+  })
+
+  it('never reaches another tenant by a name that it has stored', async () => {
+    await using own = await startCluster()
+    const create = (name: string) => own.call('CreateVolume', { name, spec: SIZE })
+    for (const name of ['shop', 'bank'])
+      await own.call('CreateTenant', { name, spec: { quota: {} } })
+    for (const name of ['shop/before', 'bank/before', 'shop/after', 'shop/same', 'mine'])
+      await create(name)
+    for (const name of ['shop/before', 'after', 'same', 'mine'])
+      await own.call('DeleteVolume', { name })
+    for (const name of ['bank/after', 'shop/same', 'bank/mine']) await create(name)
+    const records = [...(await own.records())]
+    // Either is enough: events expire, and earlier releases stored no former names.
+    for (const lost of ['event/', 'formerName/']) {
+      await own.restart(new Map(records.filter(([key]) => !key.startsWith(lost))))
+      for (const name of ['before', 'after'])
+        await expect(own.submit('DeleteVolume', { name })).rejects.toMatchObject({
+          reason: 'ambiguous',
+          message: `volume "${name}" is ambiguous: bank/${name}, shop/${name} (deleted)`,
+        })
+      await expect(own.submit('DeleteVolume', { name: 'mine' })).rejects.toThrow('does not exist')
+      const named = (...all: string[]) => ({ volumes: all.map((name) => ({ meta: { name } })) })
+      expect(await own.submit('ListVolumes', {})).toMatchObject(
+        named('bank/after', 'bank/before', 'bank/mine', 'same'),
+      )
+      expect(await own.submit('ListVolumes', {}, 'bank')).toMatchObject(
+        named('after', 'before', 'mine'),
+      )
+    }
+  })
+
+  it('filters by the qualified name', async () => {
+    const where = ['meta.qualifiedName=shop/data']
+    expect(await names('Volumes', { where })).toEqual(['shop/data'])
   })
 
   it("does not give a tenant's VM another tenant's volume by its short name", async () => {

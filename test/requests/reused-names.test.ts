@@ -15,6 +15,7 @@ import { NAMES, OWNED, SIZE, startReferringCluster } from './reused-names-cluste
 /** Where the name of any deleted object may remain, by path prefix, and why that is harmless. */
 const HISTORY: Readonly<Record<string, string>> = {
   'event.': 'tenants see only events since their creation',
+  'formerName.': 'keeps a stored name from a namesake; tenants ignore those before their creation',
   'operation.': 'finished; tenants and request IDs ignore older ones',
   'securityAudit.': 'tenants see only entries since their creation',
 }
@@ -56,7 +57,9 @@ const NOT_CREATED: Partial<Record<RecordKind, string>> = {
   dataBackupRestore: 'ends with its operation',
   deletedTenant: 'written by the deletion',
   diskTask: "deleted with the node's inventory",
+  formerName: 'written by the deletion',
   hardwareProfile: 'names no object',
+  idempotencyKey: BY_UID,
   rebalance: 'history once its operation has ended',
   securityAudit: 'history',
   securityAuditExpiry: 'history',

@@ -12,6 +12,7 @@ export {
   forwardingHeaders,
   withInterceptors,
 } from './audit/index.ts'
+export { withIdempotencyKeys } from './changes/index.ts'
 export {
   type LocatedControlPlane,
   locateControlPlane,

@@ -17,6 +17,7 @@ import {
   matchesName,
   type ObjectMeta,
   parseSelector,
+  qualifiedName,
 } from '@keelson/shared/model'
 import {
   type AnyResource,
@@ -31,7 +32,13 @@ import {
 import type { ReadonlyTable, RecordKind, RecordTypes } from '../state/index.ts'
 import type { Committed } from '../store/commit/index.ts'
 import { requireReadAccess } from './authorization.ts'
-import { paginateTable, parseListQuery, watch } from './listing/index.ts'
+import {
+  paginateTable,
+  parseListQuery,
+  type WatchOptions,
+  watch,
+  withComputedChanges,
+} from './listing/index.ts'
 import { authorizeMutation } from './mutation.ts'
 import { presentWatchStep } from './present.ts'
 import type { CurrentTerm, Term } from './term.ts'
@@ -49,6 +56,7 @@ interface UpdateRequest extends Pick<NamedRequest, 'name' | 'dryRun'> {
 type WatchRequest = ListSelection & {
   readonly labelSelector?: string
   readonly resourceVersion: bigint
+  readonly includeComputed?: boolean | undefined
 }
 
 /** What the service of a resource has in common with all others. */
@@ -108,7 +116,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const term = current(context)
     const { labelSelector = '', name = '', resourceVersion } = request
     const [hasLabels, isSelected] = [parseSelector(labelSelector), selected(term, request)]
-    const steps = watch(term.pipeline, {
+    const options: WatchOptions<Item> = {
       kind,
       table: tableOf(term),
       signal: context.signal,
@@ -117,7 +125,12 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
         (name === '' || matchesName(name, one.meta.name, one.meta.tenant)) &&
         hasLabels(one.meta.labels) &&
         isSelected?.(one) !== false,
-    })
+    }
+    const stored = watch(term.pipeline, options)
+    const steps =
+      request.includeComputed && resource.present
+        ? withComputedChanges(stored, term, options, seen(term, resource))
+        : stored
     for await (const step of steps)
       yield {
         ...presentWatchStep(step),
@@ -177,6 +190,7 @@ export function presentRecord<R extends ResourceName, K extends RecordKind>(
 
 /** Whether something in a field is not what the record has. */
 function isDerived({ derived = [''], present }: AnyResource, path: string): boolean {
+  if (path === 'meta.qualifiedName') return true
   const isWithin = (one: string, other: string) => `${one}.`.startsWith(other && `${other}.`)
   return present !== undefined && derived.some((one) => isWithin(path, one) || isWithin(one, path))
 }
@@ -184,14 +198,26 @@ function isDerived({ derived = [''], present }: AnyResource, path: string): bool
 /** Records of the resource with what is derived. */
 function seen<R extends ResourceName, K extends RecordKind>(
   { dispatcher, pipeline, whole = pipeline.state }: Term,
-  { present }: Pick<Resource<R, K>, 'present'>,
+  resource: Resource<R, K>,
 ): (record: RecordTypes[K]) => RecordTypes[K] {
   const sight = {
     state: whole,
     isTenant: whole !== pipeline.state,
     presence: (node: string) => dispatcher.presence(node),
   }
-  return (record) => present?.(record, sight) ?? record
+  return (record) => {
+    const shown = (resource.present?.(record, sight) ?? record) as RecordTypes[K] & Item
+    return { ...shown, meta: { ...shown.meta, qualifiedName: qualifiedNameOf(resource, shown) } }
+  }
+}
+
+/** The name that means this record whatever other records exist. */
+export function qualifiedNameOf({ find, kind }: AnyResource, record: Item): string {
+  const { name, tenant } = record.meta
+  // Only kinds whose names are unique per node have `find`.
+  if (find) return `${(record as RecordTypes['pool']).spec.node}/${name}`
+  if (!OWNED_KINDS.has(kind) || name.includes('/')) return name
+  return tenant ? qualifiedName(tenant, name) : `/${name}`
 }
 
 /** Presents the record that a call wrote, or would write in a dry run, or else the existing one. */

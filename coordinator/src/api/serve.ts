@@ -32,6 +32,7 @@ import {
 import { appHandlers, layerHandlers } from './apps/index.ts'
 import { auditHandlers } from './audit/index.ts'
 import { rpcMethodName } from './authorization.ts'
+import { withPreconditions } from './changes/index.ts'
 import { checkChangesHandler, type Services } from './check-changes.ts'
 import { checkSpecHandler } from './check-spec.ts'
 import {
@@ -136,10 +137,12 @@ function dryRunServices(whole: ApiOptions, metrics: ReturnType<typeof metricsHan
     [ResourceServiceService, labelHandlers(current)],
     [SettingServiceService, settingHandlers(current)],
   ]
-  return services.map(([service, handlers]) => [
-    service,
-    withScopedNames(service, withTenantGuards(service, handlers, whole.current), whole.current),
-  ])
+  return services.map(([service, handlers]) => {
+    const guarded = withTenantGuards(service, handlers, whole.current, (inner) =>
+      withPreconditions(service, inner, current),
+    )
+    return [service, withScopedNames(service, guarded, whole.current)]
+  })
 }
 
 /** Adds every service to the server, and health and reflection. */
@@ -150,13 +153,13 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
     serve: (service, handlers) =>
       server.serve(service, withTenantGuards(service, handlers, whole.current)),
   }
-  const patient = <H extends object>(handlers: H) =>
-    withQuotaReclaim(handlers, current, options.clock)
   const names = new Set<string>()
   const serve: Server['serve'] = (service, handlers) => {
     for (const { path } of Object.values(service))
       if (path.startsWith(FOR_USERS)) names.add(rpcMethodName(path))
-    const guarded = withTenantGuards(service, handlers, whole.current, patient)
+    const guarded = withTenantGuards(service, handlers, whole.current, (inner) =>
+      withQuotaReclaim(withPreconditions(service, inner, current), current, options.clock),
+    )
     server.serve(
       service,
       withDurableNotFound(withScopedNames(service, guarded, whole.current), current),

@@ -4,6 +4,7 @@
  * terms, the API answers UNAVAILABLE.
  */
 import type { CallContext } from '@keelson/shared/grpc'
+import type { Clock } from '@keelson/shared/runtime'
 import type { Controllers } from '../controllers/index.ts'
 import type { Admission } from '../kinds/index.ts'
 import type { Dispatcher } from '../nodes/dispatch/index.ts'
@@ -16,6 +17,7 @@ import type { LayerConnections } from './kubernetes-client/index.ts'
 
 /** Everything of one term. */
 export interface Term {
+  readonly clock: Clock
   readonly store: Store
   readonly pipeline: Pipeline
   readonly dispatcher: Dispatcher

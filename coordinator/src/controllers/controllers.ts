@@ -22,7 +22,7 @@
  *   wireguard       nodes, tunnels     the rollout of encryption in transit
  *   tenants         volumes, VMs       tenants that are referenced but have no record
  *   tenant-usage    tenants            daily usage
- *   history         events, operations removes the oldest
+ *   history         events, operations removes the oldest, also idempotency keys and former names
  *   record-forms    coordinators       the schema version, once all support a newer one
  *   readings        nodes, pools, volumes, VMs   metrics files, nothing in the store
  *   backups         backups, jobs      backups, targets, restores, jobs, expendable snapshots
@@ -34,7 +34,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ControllerStatus } from '@keelson/shared/model'
 import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
-import { TRACKED_KINDS } from '../kinds/index.ts'
+import { expiredRecords, TRACKED_KINDS } from '../kinds/index.ts'
 import { createAssignmentController } from './assignments.ts'
 import { expireAttachments } from './attachments.ts'
 import { advanceBackups, concernsBackups } from './backups.ts'
@@ -259,8 +259,10 @@ function isLetGo(kind: string, value: unknown): boolean {
 }
 
 async function pruneHistory(options: ControllerOptions, signal: AbortSignal): Promise<void> {
-  const { pipeline, admission, keepEvents, keepOperations } = options
+  const { pipeline, admission, clock, keepEvents, keepOperations } = options
   const { state } = pipeline
+  while (!signal.aborted && expiredRecords(state, clock.now()).length > 0)
+    await pipeline.submit(admission.plain('ExpireRecords', 'controller/history', {}))
   while (!signal.aborted) {
     const before = state.events.size + state.operations.size
     await pipeline.submit(

@@ -12,6 +12,7 @@ import { enforceQuotas } from './cluster/tenant/quota.ts'
 import { withUsageCounted } from './cluster/tenant/usage.ts'
 import type { Command, CommandOf, Decision } from './common/command.ts'
 import { enforceProtection } from './common/protection.ts'
+import { withFormerNames } from './former-names.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
@@ -20,6 +21,8 @@ import { decideRecordObserved } from './observed.ts'
 import { withOwners } from './ownership.ts'
 import { decideSetDeletionProtection } from './protect.ts'
 import { KINDS } from './registry.ts'
+import { enforcePreconditions, withIdempotencyKey } from './request-conditions.ts'
+import { decideExpireRecords } from './retention.ts'
 import { decideRemoveTenant } from './tenant-removal.ts'
 import { enforceUniqueNames } from './unique-names.ts'
 
@@ -29,6 +32,7 @@ const EVERY = {
     decideAdvanceSchedule(state, command, decideChecked),
   DeleteNode: decideDeleteEmptyNode,
   DeleteTenant: decideRemoveTenant,
+  ExpireRecords: decideExpireRecords,
   ForgetNode: decideCleanUpLostNode,
   RecordObserved: decideRecordObserved,
   SetDeletionProtection: decideSetDeletionProtection,
@@ -54,11 +58,13 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
  * says why not. Pure; the same command on the same state decides the same.
  */
 export function decide(state: StateView, command: Command): Decision {
+  const { stamp } = command
+  enforcePreconditions(state, stamp)
   // Node reports and controller repairs concern existing resources, so quotas do not apply.
-  const isRequest =
-    command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
+  const isRequest = stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest ? decideChecked(state, command, true) : decideUnchecked(state, command)
-  return withUsageCounted(state, command.stamp, decision)
+  const counted = withUsageCounted(state, stamp, decision)
+  return withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
 }
 
 function decideUnchecked(state: StateView, command: Command): Decision {

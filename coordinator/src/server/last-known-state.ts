@@ -33,6 +33,7 @@ function recalledTerm(
   }
   const refuseLater = async () => refuse()
   return {
+    clock,
     isRecalled: true,
     admission: createAdmission({ clock, rng }),
     servingSince: 0,

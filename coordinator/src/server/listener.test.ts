@@ -66,6 +66,13 @@ it('every method of the contract is there, and needs a token unless it signs a u
   }
 })
 
+it('describes every method in its OpenAPI document', async () => {
+  const { answer } = await ask('/openapi.json', {})
+  expect(Object.keys(answer.paths).sort()).toEqual(METHODS.toSorted())
+  for (const [, name] of JSON.stringify(answer).matchAll(/#\/components\/schemas\/(\w+)/g))
+    expect(answer.components.schemas[name!], name).toBeDefined()
+})
+
 it('an admin changes things, a viewer reads them', async () => {
   const classes = '/keelson.v1.StorageClassService'
   const token = await ask(

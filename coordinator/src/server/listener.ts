@@ -27,6 +27,7 @@ import {
   createRecorder,
   forwardingHeaders,
   type Term,
+  withIdempotencyKeys,
   withInterceptors,
 } from '../api/index.ts'
 import { authenticate } from '../auth/authentication.ts'
@@ -124,6 +125,10 @@ export function createApiListener(
     // An agent must learn why its certificate is refused, so that it can enroll again.
     if (call.header('authorization') !== undefined) limitAnonymous(call)
   }
+  function vouchFor(peer: string): Record<string, string> {
+    const state = termIfAny(termFor, acceptsLastKnown)?.pipeline.state
+    return state ? forwardingHeaders(state, peer) : {}
+  }
   const server = createServer({
     listen: options.listen,
     keepalive: SERVER_KEEPALIVE,
@@ -150,17 +155,17 @@ export function createApiListener(
     rng,
     certificateFor: web.certificateFor,
     divert: web.divert,
+    elsewhere: web.elsewhere,
+    forwardingHeaders: vouchFor,
     coordinators: web.coordinators,
     web: createHttpApi({
       ...web,
       checkReady: () => void termFor(),
-      forwardingHeaders(peer) {
-        const state = termIfAny(termFor, acceptsLastKnown)?.pipeline.state
-        return state ? forwardingHeaders(state, peer) : {}
-      },
+      forwardingHeaders: vouchFor,
     }),
   })
-  return { ...withInterceptors(server, { limit, limitAnonymous, recorder }), auditRefusal }
+  const audited = withInterceptors(server, { limit, limitAnonymous, recorder })
+  return { ...withIdempotencyKeys(audited, () => termFor()), auditRefusal }
 }
 
 function termIfAny(termFor: TermSelector, header?: CallContext['header']): Term | undefined {

@@ -303,6 +303,7 @@ async function startTerm(
     hasBegun = true
     return {
       audit,
+      clock,
       rateLimited: new Map(),
       store,
       pipeline,

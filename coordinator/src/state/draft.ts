@@ -19,6 +19,26 @@ export interface Stamp {
   readonly role?: Role
   /** A UUID for the object that the command creates, if any. */
   readonly uid: string
+  readonly conditions?: RequestConditions | undefined
+}
+
+/** What an API request demands of its command, whatever the command is. */
+export interface RequestConditions {
+  /** The resource that the client means. An empty UID and generation 0 are not checked. */
+  readonly expected?: {
+    readonly noun: string
+    readonly id: string
+    readonly uid: string
+    readonly generation: number
+  }
+  /** The idempotency key to store with the change. */
+  readonly key?: {
+    readonly id: string
+    readonly requestHash: string
+    readonly tenant: string
+    /** The kinds of resource that the response can contain. */
+    readonly kinds: readonly RecordKind[]
+  }
 }
 
 /** Writes being collected. */

@@ -81,3 +81,6 @@ export const NEW_IN_SCHEMA_20: NewFeatures = {
   image: ({ spec }) => spec.catalog && 'catalog image',
   node: ({ spec }) => (spec.witness ? 'witness node' : undefined),
 }
+
+/** Features that need schema version 21. */
+export const NEW_IN_SCHEMA_21: NewFeatures = {}

@@ -31,6 +31,7 @@ import {
   NEW_IN_SCHEMA_18,
   NEW_IN_SCHEMA_19,
   NEW_IN_SCHEMA_20,
+  NEW_IN_SCHEMA_21,
   type NewFeatures,
 } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
@@ -210,6 +211,8 @@ const SCHEMA_19 = additive(NEW_IN_SCHEMA_19, [])
 
 const SCHEMA_20 = additive(NEW_IN_SCHEMA_20, ['deletedTenant', 'sshKey'])
 
+const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, ['formerName', 'idempotencyKey'])
+
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [
   { adds: ['ovsBridge'] },
@@ -328,6 +331,7 @@ const CHANGES: readonly SchemaChange[] = [
   SCHEMA_18,
   SCHEMA_19,
   SCHEMA_20,
+  SCHEMA_21,
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */

@@ -77,8 +77,8 @@ describe('watching', () => {
     watcher.stop()
     await watcher.done
     expect(watcher.steps).toEqual([
-      'Added a @2',
-      'Added b @2',
+      'Added a @0',
+      'Added b @0',
       'Bookmark - @2',
       'Added c @3',
       'Deleted a @4',
@@ -92,7 +92,7 @@ describe('watching', () => {
     await bench.settle()
     expect(watcher.steps).toEqual([])
     await bench.flush()
-    expect(watcher.steps).toEqual(['Added a @1', 'Bookmark - @1'])
+    expect(watcher.steps).toEqual(['Added a @0', 'Bookmark - @1'])
     watcher.stop()
     await watcher.done
   })

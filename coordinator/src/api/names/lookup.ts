@@ -3,7 +3,14 @@
  * see.
  */
 import { isWithin, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
-import { idOfFlatName, isVisibleTo, type NamedKind, ownerOf } from '../../kinds/index.ts'
+import {
+  type FormerName,
+  formerNames,
+  idOfFlatName,
+  isVisibleTo,
+  type NamedKind,
+  ownerOf,
+} from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { getNameIndex } from './name-index.ts'
 
@@ -76,19 +83,41 @@ export function candidateIds(
     if (canSee(inHome, kind, other)) others.push(other)
     if (others.length === limit) break
   }
-  return others.length === 1 && wasShadowed(caller, kind, home, others[0]!) ? [] : others
+  return others.length === 1 ? withDeletedNamesakes(caller, kind, home, others[0]!) : others
 }
 
 /**
- * Whether the object's local name has meant another, now deleted object during its lifetime.
- * Repeating `volume delete data` must not go on to delete a tenant's volume.
+ * A client may have stored the local name of `id` while it meant another owner's object. If that
+ * owner was `home`, the name means nothing now, so that repeating `volume delete data` does not go
+ * on to delete a tenant's volume. Otherwise it stays ambiguous.
  */
-function wasShadowed({ state }: Caller, kind: NamedKind, home: string, id: string): boolean {
-  const { createdAt, tenant = '' } = state.table(kind).get(id)!.meta
-  if (!isWithin(tenant, home)) return false
+function withDeletedNamesakes(
+  caller: Caller,
+  kind: NamedKind,
+  home: string,
+  id: string,
+): readonly string[] {
+  if (!isWithin(scopeOf(id), home)) return [id]
   const name = localName(id)
-  const events = getNameIndex(state).lastEvents(kind, name)
-  return [events.get(name), events.get(qualifiedName(home, name))].some(
-    (event) => event && isWithin(event.tenant ?? '', home) && event.time > createdAt,
+  const owners = formerOwners(caller, kind, home, name).filter((one) => one !== scopeOf(id))
+  return owners.includes(home) ? [] : [id, ...owners.map((one) => qualifiedName(one, name))]
+}
+
+/** The tenants within `home` that had an object of this name, as far as the caller may know. */
+export function formerOwners(
+  { state, tenant: own }: Caller,
+  kind: NamedKind,
+  home: string,
+  name: string,
+): readonly string[] {
+  // Events cover the deletions from before schema version 21.
+  const fromEvents = Array.from(
+    getNameIndex(state).lastEvents(kind, name),
+    ([id, { tenant, time }]): FormerName => ({ tenant: tenant ?? scopeOf(id), time }),
   )
+  const since = state.table('tenant').get(own)?.meta.createdAt ?? 0
+  const known = [...formerNames(state, kind, name), ...fromEvents].filter(
+    ({ tenant, time }) => time >= since && isWithin(tenant, home) && isWithin(tenant, own),
+  )
+  return [...new Set(known.map(({ tenant }) => tenant))]
 }

@@ -12,7 +12,7 @@ import {
   type Reference,
 } from '../../kinds/index.ts'
 import { reachingNodes } from '../../placement/index.ts'
-import { type Caller, candidateIds, exactId, ownId } from './lookup.ts'
+import { type Caller, candidateIds, canSee, exactId, ownId } from './lookup.ts'
 
 /** Where the names of a request are resolved. */
 export interface NameScope {
@@ -43,7 +43,7 @@ export function resolveName(scope: NameScope, { access, kind }: Reference, name:
   // An interface can also name a node's link, which another tenant's network must not capture.
   const mayBeLink = kind === 'network' && access === 'use'
   if (mayBeLink && !kept && (ids.length === 0 || isNodeLink(caller, name))) return name
-  if (ids.length > 1) throw ambiguous(kind, name, ids)
+  if (ids.length > 1) throw ambiguous(caller, kind, name, ids)
   return (
     ids[0] ?? (isClusterWide || !hasScopedNames(caller.state) ? name : qualifiedName(home, name))
   )
@@ -69,12 +69,19 @@ function newId({ caller, home, isClusterWide }: NameScope, kind: NamedKind, name
   return ownId(caller, kind, home, local) ?? idFor(caller.state, kind, home, local)
 }
 
-function ambiguous(kind: NamedKind, name: string, ids: readonly string[]): KeelsonError {
-  const listed = ids.toSorted().slice(0, MAX_LISTED)
+function ambiguous(
+  caller: Caller,
+  kind: NamedKind,
+  name: string,
+  ids: readonly string[],
+): KeelsonError {
+  const sorted = ids.toSorted()
+  const exists = (id: string): boolean => canSee(caller, kind, id)
+  const listed = sorted.slice(0, MAX_LISTED).map((id) => (exists(id) ? id : `${id} (deleted)`))
   const more = ids.length > MAX_LISTED ? ', …' : ''
   return new KeelsonError(
     'INVALID_ARGUMENT',
     `${OWNED_KINDS.get(kind)!.noun} "${name}" is ambiguous: ${listed.join(', ')}${more}`,
-    { reason: 'ambiguous', details: [`include the tenant, as in ${listed[0]}`] },
+    { reason: 'ambiguous', details: [`include the tenant, as in ${sorted.find(exists)}`] },
   )
 }

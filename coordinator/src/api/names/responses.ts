@@ -7,7 +7,7 @@ import { flatName, isWithin, localName, type ObjectMeta, scopeOf } from '@keelso
 import { type NamedKind, ownedKindOf, splitSubject } from '../../kinds/index.ts'
 import type { Message } from '../tenancy/index.ts'
 import { mapNames, RESOURCE_NAMES } from './fields.ts'
-import { type Caller, candidateIds, canSee, ownerOfId } from './lookup.ts'
+import { type Caller, candidateIds, canSee, formerOwners, ownerOfId } from './lookup.ts'
 import { getNameIndex } from './name-index.ts'
 
 /** The message with names. `outerOwner` owns the object that the message is part of. */
@@ -68,9 +68,8 @@ function means(caller: Caller, kind: NamedKind, home: string, id: string): boole
   if (isVisible || found.length > 0) return found.length === 1 && found[0] === id
   if (id === name) return true
   // Deleted objects of different tenants stay distinguishable in the history.
-  const history = getNameIndex(caller.state).lastEvents(kind, name)
   return (
     isWithin(scopeOf(id), home) &&
-    [...history].every(([other, { tenant = '' }]) => other === id || !isWithin(tenant, home))
+    formerOwners(caller, kind, home, name).every((owner) => owner === scopeOf(id))
   )
 }

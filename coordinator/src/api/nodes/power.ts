@@ -47,7 +47,7 @@ export function powerHandlers(
             ...controlPlaneBlockers(state, await readControlPlane(term), name),
           ]
         : []
-      await term.power.change({ node: name, action, actor, force, dryRun })
+      await term.power.change({ node: name, action, actor, force, dryRun }, term.admission)
       const node = presentRecord(term, nodes, findNode(state, name))
       await term.pipeline.settled()
       return { node, warnings }

@@ -7,7 +7,8 @@ import type { PlacementPolicy, PolicyScope } from '@keelson/shared/model'
 import { requireFound } from '../../kinds/index.ts'
 import { effectivePolicy } from '../../placement/index.ts'
 import { policyId, type StateView } from '../../state/index.ts'
-import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
+import { requireReadAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /**
@@ -36,8 +37,8 @@ export function policyHandlers(
     },
 
     async setPolicy(request, context) {
-      const actor = requireWriteAccess(context)
-      const { admission, pipeline } = current()
+      const { actor, term } = authorizeMutation(current, context)
+      const { admission, pipeline } = term
       const policy = required(placementPolicyCodec).read(request.policy, 'policy')
       const { record } = await pipeline.submit({
         type: 'SetPolicy',

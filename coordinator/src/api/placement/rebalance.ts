@@ -7,13 +7,14 @@ import {
   rebalanceObjectiveCodec,
   rebalancePlanCodec,
 } from '@keelson/shared/codec'
-import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import type { Rebalance, RebalanceLimits, RebalancePlan } from '@keelson/shared/model'
 import { findRebalance, MAXIMUM_MOVES, nextMoves, requireFound } from '../../kinds/index.ts'
 import { checkLimits } from '../../placement/index.ts'
 import type { RunPlacementQuery } from '../../server/placement-worker/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
-import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
+import { requireReadAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { createPlanCache } from '../plan-cache.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
@@ -41,10 +42,10 @@ export function rebalanceHandlers(
     (type: 'PauseRebalance' | 'ResumeRebalance') =>
     async (
       request: { readonly operation: string; readonly dryRun: boolean },
-      context: Parameters<typeof requireWriteAccess>[0],
+      context: CallContext,
     ) => {
-      const actor = requireWriteAccess(context)
-      const { admission, pipeline } = current()
+      const { actor, term } = authorizeMutation(current, context)
+      const { admission, pipeline } = term
       const { operation, dryRun } = request
       const command = admission.plain(type, actor, { operation, dryRun })
       const { outcome, record } = await pipeline.submit(command)
@@ -79,8 +80,8 @@ export function rebalanceHandlers(
     },
 
     async applyRebalance({ dryRun, limits: asked, planId }, context) {
-      const actor = requireWriteAccess(context)
-      const { admission, pipeline } = current()
+      const { actor, term } = authorizeMutation(current, context)
+      const { admission, pipeline } = term
       const stamp = admission.stamp(actor)
       const limits = asked ? rebalanceLimitsCodec.read(asked, 'limits') : NO_LIMITS
       checkLimits(limits)

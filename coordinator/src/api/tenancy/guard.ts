@@ -22,18 +22,18 @@ import { createTenantView, tenantOf } from './view.ts'
 type Handler = (request: unknown, context: CallContext) => unknown
 type Answers = Promise<unknown> & AsyncIterable<unknown>
 
-/** Makes of handlers some that try again by themselves. */
-type Patient = <H extends object>(handlers: H) => H
+/** Wraps handlers, to rewrite or retry their requests. */
+type Wrapper = <H extends object>(handlers: H) => H
 
 /**
- * Restricts a tenant's token to its own resources. `patient` handlers check again on every retry,
- * because a name may have changed owner.
+ * Restricts a tenant's token to its own resources. The field rules apply to each request that
+ * `wrap` passes on, because it may have new fields, or a name may have changed owner.
  */
 export function withTenantGuards<S extends ServiceMethods>(
   service: S,
   handlers: ServiceHandlers<S>,
   current: CurrentTerm,
-  patient: Patient = (same) => same,
+  wrap: Wrapper = (same) => same,
 ): ServiceHandlers<S> {
   const plain = handlers as Readonly<Record<string, Handler>>
   const rules = new Map(
@@ -43,8 +43,8 @@ export function withTenantGuards<S extends ServiceMethods>(
     key,
     heldHandler(handle, rules.get(key)!, current),
   ])
-  const held: Readonly<Record<string, Handler>> = patient(Object.fromEntries(holding))
-  const guarded = Object.entries(patient(plain)).map(([key, handle]) => {
+  const held: Readonly<Record<string, Handler>> = wrap(Object.fromEntries(holding))
+  const guarded = Object.entries(wrap(plain)).map(([key, handle]) => {
     const rule = rules.get(key)!
     if (rule === 'open') return [key, handle]
     const tell = service[key]!.responseStream ? streamTold : callTold

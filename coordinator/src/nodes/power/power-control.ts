@@ -20,7 +20,8 @@ export interface PowerControlOptions extends Omit<PowerDeps, 'fencers'> {
 
 /** Power control, as the API and the metrics use it. */
 export interface PowerControl extends Pick<Fencers, 'accept'>, Pick<Bmcs, 'check'> {
-  change(change: PowerChange): Promise<void>
+  /** `admission` stamps the commands for the caller. */
+  change(change: PowerChange, admission: PowerDeps['admission']): Promise<void>
   status(): Pick<AutoFence, 'attempts'> & { readonly fencerCount: number }
   /** Disconnects the fencers, which abort their commands. */
   stop(error: KeelsonError): Promise<void>
@@ -58,7 +59,7 @@ export function startPowerControl(options: PowerControlOptions): PowerControl {
   return {
     accept: fencers.accept,
     check: bmcs.check,
-    change: (change) => changePower(parts, bmcs, change),
+    change: (change, admission) => changePower({ ...parts, admission }, bmcs, change),
     status: () => ({ attempts: autoFence.attempts, fencerCount: fencers.all().length }),
     stop(error) {
       grace.cancel()

@@ -16,6 +16,7 @@ const LEFT_OUT: ReadonlySet<RecordKind> = new Set<RecordKind>([
   'authority',
   'event',
   'hardwareHistory',
+  'idempotencyKey',
   'joinToken',
   'rebalance',
   'securityAudit',
