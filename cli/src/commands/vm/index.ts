@@ -14,6 +14,7 @@ import { clone } from './clone.ts'
 import { console } from './console.ts'
 import { create } from './create.ts'
 import { importOva } from './import/index.ts'
+import { inventory } from './inventory.ts'
 import { vmKind } from './kind.ts'
 import { createFromManifest, exportedSpec } from './manifest.ts'
 import { move } from './move.ts'
@@ -83,6 +84,7 @@ export const vm = defineNoun(
     vnc,
     screen,
     top,
+    inventory,
     metricsVerb({ kind: vmKind, example: 'web' }),
   ],
 )
