@@ -58,7 +58,11 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['fence_ipmilan', 'fence-agents', ['test/fencing']],
   ['ipmi_sim', 'openipmi', ['test/fencing']],
   ['ipmitool', 'ipmitool', ['test/fencing']],
-  ['/usr/share/doc/python3-venv', 'python3-venv', ['test/fencing/sushy']],
+  [
+    '/usr/share/doc/python3-venv',
+    'python3-venv',
+    ['test/fencing/sushy', 'test/lab/scenarios/api-tools'],
+  ],
   ['/usr/libexec/tangd', 'tang', ['test/lab/scenarios/luks']],
   ['swtpm', 'swtpm', ['test/lab/scenarios/luks']],
   ['faketime', 'faketime', ['test/chaos']],
