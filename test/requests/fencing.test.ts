@@ -341,6 +341,17 @@ describe('node power', () => {
   })
 })
 
+it('lists a fencer as connected only while it is', async () => {
+  await using scene = await startScene()
+  const check = (): Promise<object> => scene.cluster.call('CheckNodePower', { name: 'n1' })
+  const fencer = scene.addFencer()
+  expect(await check()).toMatchObject({ connectedFencers: ['f1'] })
+  fencer.disconnect()
+  await scene.cluster.wait(2)
+  expect(await check()).not.toMatchObject({ connectedFencers: ['f1'] })
+  expect(scene.power('n1')!.fencers).toEqual(['f1'])
+})
+
 it('raises a finding for a broken BMC or a lost fencer, until the BMC is removed', async () => {
   await using scene = await startScene()
   const { cluster } = scene

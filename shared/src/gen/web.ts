@@ -1342,6 +1342,7 @@ export interface ConfirmNodeOffResponse {
 
 export interface CheckNodePowerResponse {
   readonly node?: model.Node
+  readonly connectedFencers: readonly string[]
 }
 
 export interface SetNodePowerResponse {
@@ -3333,6 +3334,7 @@ const ConfirmNodeOffResponseShape: Shape = {
 
 const CheckNodePowerResponseShape: Shape = {
   node: { maybe: () => NodeShape },
+  connectedFencers: [''],
 }
 
 const SetNodePowerResponseShape: Shape = {

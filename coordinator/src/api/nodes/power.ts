@@ -32,7 +32,7 @@ export function powerHandlers(
       await term.power.check(name)
       const node = presentRecord(term, nodes, findNode(term.pipeline.state, name))
       await term.pipeline.settled()
-      return { node }
+      return { node, connectedFencers: term.power.connectedFencers(name) }
     },
 
     async setNodePower(request, context) {

@@ -22,6 +22,8 @@ export interface PowerControlOptions extends Omit<PowerDeps, 'fencers'> {
 export interface PowerControl extends Pick<Fencers, 'accept'>, Pick<Bmcs, 'check'> {
   /** `admission` stamps the commands for the caller. */
   change(change: PowerChange, admission: PowerDeps['admission']): Promise<void>
+  /** The names of the connected fencers that have the node's BMC. */
+  connectedFencers(node: string): string[]
   status(): Pick<AutoFence, 'attempts'> & { readonly fencerCount: number }
   /** Disconnects the fencers, which abort their commands. */
   stop(error: KeelsonError): Promise<void>
@@ -60,6 +62,7 @@ export function startPowerControl(options: PowerControlOptions): PowerControl {
     accept: fencers.accept,
     check: bmcs.check,
     change: (change, admission) => changePower({ ...parts, admission }, bmcs, change),
+    connectedFencers: (node) => [...new Set(fencers.of(node).map(({ name }) => name))].sort(),
     status: () => ({ attempts: autoFence.attempts, fencerCount: fencers.all().length }),
     stop(error) {
       grace.cancel()

@@ -14,9 +14,6 @@ import type { ControlPlane } from './discovery.ts'
 import type { Logins } from './logins.ts'
 import { reporter } from './prompts.ts'
 
-/** The leader keeps a node's list of fencers when the last one disconnects, and reports this. */
-const DISCONNECTED = 'no fencer is connected'
-
 /** The fencers that lack the release, and those that the CLI cannot manage. */
 export interface FencerPlan {
   readonly fencers: readonly FencerUpgrade[]
@@ -78,10 +75,11 @@ export async function upgradeFencers(
     const request = { name: (working ?? served[0])!.meta!.name }
     reporter(session)(fencer.name, 'upgrading the fencer')
     await upgradeFencer(session, fencer, release, async () => {
-      const { node } = await orRetry(client.call(NodeServiceService.checkNodePower, request))
-      const power = node?.status?.power
-      if (!power?.fencers.includes(fencer.name)) return false
-      return working ? power.problem === '' : power.problem !== DISCONNECTED
+      const { connectedFencers, node } = await orRetry(
+        client.call(NodeServiceService.checkNodePower, request),
+      )
+      if (!connectedFencers.includes(fencer.name)) return false
+      return !working || node?.status?.power?.problem === ''
     })
   }
 }

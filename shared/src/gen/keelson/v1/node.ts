@@ -664,7 +664,11 @@ export interface CheckNodePowerRequest {
 /** The result of the check. */
 export interface CheckNodePowerResponse {
   /** The node, with the result in `status.power`. */
-  node: Node | undefined;
+  node:
+    | Node
+    | undefined;
+  /** Names of the node's fencers that are connected to the leader now. */
+  connectedFencers: string[];
 }
 
 /** A node whose power to switch. */
@@ -4875,13 +4879,16 @@ export const CheckNodePowerRequest: MessageFns<CheckNodePowerRequest> = {
 };
 
 function createBaseCheckNodePowerResponse(): CheckNodePowerResponse {
-  return { node: undefined };
+  return { node: undefined, connectedFencers: [] };
 }
 
 export const CheckNodePowerResponse: MessageFns<CheckNodePowerResponse> = {
   encode(message: CheckNodePowerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.node !== undefined) {
       Node.encode(message.node, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.connectedFencers) {
+      writer.uint32(18).string(v!);
     }
     return writer;
   },
@@ -4907,6 +4914,14 @@ export const CheckNodePowerResponse: MessageFns<CheckNodePowerResponse> = {
             message.node = Node.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.connectedFencers.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4920,13 +4935,23 @@ export const CheckNodePowerResponse: MessageFns<CheckNodePowerResponse> = {
   },
 
   fromJSON(object: any): CheckNodePowerResponse {
-    return { node: isSet(object.node) ? Node.fromJSON(object.node) : undefined };
+    return {
+      node: isSet(object.node) ? Node.fromJSON(object.node) : undefined,
+      connectedFencers: globalThis.Array.isArray(object?.connectedFencers)
+        ? object.connectedFencers.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.connected_fencers)
+        ? object.connected_fencers.map((e: any) => globalThis.String(e))
+        : [],
+    };
   },
 
   toJSON(message: CheckNodePowerResponse): unknown {
     const obj: any = {};
     if (message.node !== undefined) {
       obj.node = Node.toJSON(message.node);
+    }
+    if (message.connectedFencers?.length) {
+      obj.connectedFencers = message.connectedFencers;
     }
     return obj;
   },
@@ -4937,6 +4962,7 @@ export const CheckNodePowerResponse: MessageFns<CheckNodePowerResponse> = {
   fromPartial<I extends Exact<DeepPartial<CheckNodePowerResponse>, I>>(object: I): CheckNodePowerResponse {
     const message = createBaseCheckNodePowerResponse();
     message.node = (object.node !== undefined && object.node !== null) ? Node.fromPartial(object.node) : undefined;
+    message.connectedFencers = object.connectedFencers?.map((e) => e) || [];
     return message;
   },
 };
