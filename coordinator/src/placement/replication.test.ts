@@ -13,7 +13,7 @@ function sceneOf(nodes: string): PlacementFixture {
 
 const drbd = (isOld: boolean): NodeReplication => ({
   address: '192.0.2.1',
-  moduleVersion: isOld ? '8.4.11' : '9.2.14',
+  moduleVersion: isOld ? '8.4.11' : '9.2.19',
   toolsVersion: '9.22.0',
   maximumReplicas: isOld ? 2 : 8,
   quorum: !isOld,

@@ -1,9 +1,11 @@
 /** The DRBD capabilities of nodes, and which replicas of a volume connect to each other. */
 import {
+  isLocalOnlyAddress,
   type Node,
   type NodeReplication,
   REPLICATION_CAPABILITY,
   type Replica,
+  supportsDisklessClients,
   type Volume,
 } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
@@ -48,7 +50,22 @@ export function replicationProblem(
   if (hosts > maximumReplicas)
     return `the node's DRBD ${moduleVersion} connects at most ${maximumReplicas} nodes`
   if (quorum && !profile.quorum) return `the node's DRBD ${moduleVersion} does not support quorum`
-  return undefined
+  return replicationAddressProblem(node)
+}
+
+/** Why peers cannot connect to the node; undefined if they can. */
+export function replicationAddressProblem(node: Node | undefined): string | undefined {
+  const address = node?.status.replication?.address
+  if (address === undefined || !isLocalOnlyAddress(address)) return undefined
+  return `peers cannot reach the node at ${address}; start its agent with --replication-address`
+}
+
+/** Whether the node's DRBD can attach only volumes that have a replica there. */
+export function needsLocalReplica(node: Node | undefined): boolean {
+  const profile = replicationProfileOf(node)
+  return (
+    profile !== undefined && !(profile.quorum && supportsDisklessClients(profile.moduleVersion))
+  )
 }
 
 /** Whether one of the volume's nodes connects two nodes at most: a third has to wait its turn. */

@@ -11,7 +11,7 @@ export function drbdOf(node: string, major: 8 | 9): NodeReplication {
   const isOld = major === 8
   return {
     address: `address of ${node}`,
-    moduleVersion: isOld ? '8.4.11' : '9.2.14',
+    moduleVersion: isOld ? '8.4.11' : '9.2.19',
     toolsVersion: '9.22.0',
     maximumReplicas: isOld ? 2 : 8,
     quorum: !isOld,

@@ -62,11 +62,15 @@ function diskOf(text: string): PhysicalDisk {
 
 /** By their first words. */
 export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
-  drbd(world, _command, [node = '', major = '']) {
+  drbd(world, _command, [node = '', version = '', address, source = '']) {
     const { state } = world
     const { bootId, capabilities, transferAddress } = state.nodes.get(node)!.status
     const ledgerGeneration = state.generations.get(node)?.generation ?? 0
-    const replication = drbdOf(node, major === '8' ? 8 : 9)
+    const replication = {
+      ...drbdOf(node, version === '8' ? 8 : 9),
+      ...(version.includes('.') && { moduleVersion: version }),
+      ...(address && { address }),
+    }
     const hello = helloOf(node, {
       bootId,
       capabilities,
@@ -74,9 +78,9 @@ export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
       replication,
       ...(transferAddress && { transferAddress }),
     })
-    world.run('RecordHello', node, { hello, address: '' })
+    world.run('RecordHello', node, { hello, address: source })
     world.run('RefreshDocuments', node, { nodes: replicationPeerNodes(state, node) })
-    return ''
+    return address ? `replicates at ${state.nodes.get(node)?.status.replication?.address}` : ''
   },
   disks(world, _command, [node = '', ...texts]) {
     const disks = texts.map(diskOf)

@@ -4,3 +4,8 @@
 export function hostOf(address: string): string {
   return address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
 }
+
+/** Whether an IP address is unspecified or loopback, so that no other node can connect to it. */
+export function isLocalOnlyAddress(address: string): boolean {
+  return /^((::ffff:)?(127\.[\d.]+|0\.0\.0\.0)|[0:]*:0*1?)$/i.test(address)
+}

@@ -1,8 +1,8 @@
 /**
- * Derives the supported features and known defects of the installed DRBD module and tools. All
- * version differences are decided here. Pure.
+ * Derives the supported features and known defects of the installed DRBD module and tools. Pure.
  */
 import { KeelsonError } from '@keelson/shared/errors'
+import { supportsDisklessClients } from '@keelson/shared/model'
 import type { ReplicationCapabilities, ResourceConfig } from './driver.ts'
 
 /** `Full`: DRBD 9, with many nodes and quorum. `TwoReplicas`: the in-tree DRBD 8.4. */
@@ -31,16 +31,11 @@ export function peerSlots(kind: ProfileKind): number {
 }
 
 /**
- * The earliest versions without a known data loss bug. Before the first, replicas that skipped the
- * initial sync could later be wrongly considered in sync; before the second, a diskless primary's
- * writes could be missing on a node that had been disconnected.
+ * Before these versions, replicas that skipped the initial sync could later be wrongly considered
+ * in sync.
  */
 const SKIP_IS_SAFE = [
   [9, 2, 17],
-  [9, 3, 3],
-]
-const NO_DATA_IS_SAFE = [
-  [9, 2, 19],
   [9, 3, 3],
 ]
 const FORCES_SECONDARY = { module: [9, 1, 7], tools: [9, 21, 0] }
@@ -66,7 +61,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
       `drbd-utils ${toolsVersion} cannot control DRBD ${moduleVersion}`,
     )
   const canSkipFirstSync = isAtLeast(module, SKIP_IS_SAFE)
-  const canUseWithoutData = isAtLeast(module, NO_DATA_IS_SAFE)
+  const canUseWithoutData = supportsDisklessClients(moduleVersion)
   const canForceSecondary =
     compare(module, FORCES_SECONDARY.module) >= 0 &&
     compare(numbersOf(toolsVersion), FORCES_SECONDARY.tools) >= 0
@@ -74,11 +69,11 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
   const limits = [
     canSkipFirstSync
       ? undefined
-      : `DRBD ${moduleVersion} may lose data after a skipped first sync (fixed in 9.2.17): ` +
+      : `DRBD ${moduleVersion} may lose data after a skipped first sync (fixed in 9.2.17 and 9.3.3): ` +
         'new volumes are copied once',
     canUseWithoutData
       ? undefined
-      : `DRBD ${moduleVersion} may lose writes from a diskless client (fixed in 9.2.19): volumes ` +
+      : `DRBD ${moduleVersion} may lose writes from a diskless client (fixed in 9.2.19 and 9.3.3): volumes ` +
         'are used only where they have a replica',
     canForceSecondary
       ? undefined

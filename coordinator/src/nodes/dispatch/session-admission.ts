@@ -60,7 +60,7 @@ export function createSessionAdmission(
     const marks = detectRollback(options, hello, sessions)
     if (marks.length > 0) await Promise.all(marks)
     await submit(admission.plain('RecordHello', `node/${node}`, { hello, address }))
-    if (before && hasReplicationChanged(before, hello)) await tellPeers(options, node)
+    if (before && hasReplicationChanged(before, hello, address)) await tellPeers(options, node)
   }
 
   return {

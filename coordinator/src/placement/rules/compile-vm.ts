@@ -3,7 +3,11 @@
  * resource amounts.
  */
 import type { GuaranteeMode, VirtualMachineDemand } from '@keelson/shared/model'
-import { replicationProfileOf } from '../../state/index.ts'
+import {
+  needsLocalReplica,
+  replicationAddressProblem,
+  replicationProfileOf,
+} from '../../state/index.ts'
 import type { NumaRequest, VmRequest } from '../fleet/index.ts'
 import { guaranteedLabels } from '../policy/index.ts'
 import type { PlacementSubject } from '../types.ts'
@@ -150,7 +154,9 @@ function reachesReplicated({ nodes }: FleetView): Rule {
   return {
     name: 'volume-reach',
     check: (node) =>
-      replicationProfileOf(nodes[node]) ? null : 'node cannot reach replicated volumes (no DRBD)',
+      replicationProfileOf(nodes[node])
+        ? (replicationAddressProblem(nodes[node]) ?? null)
+        : 'node cannot reach replicated volumes (no DRBD)',
   }
 }
 
@@ -179,9 +185,9 @@ function dataRules(
   weight: number,
 ): DataRules {
   const attached = names.map((volume) => upToDateNodes(view, volume))
-  const isNear = () => view.nodes.some((node) => replicationProfileOf(node)?.quorum === false)
   const single =
-    newVolumes.some(({ replicas }) => replicas === 1) || (newVolumes.length > 0 && isNear())
+    newVolumes.some(({ replicas }) => replicas === 1) ||
+    (newVolumes.length > 0 && hasLimitedDrbd(view))
   if (!single || volumeLocality === 'Required')
     return { attached, locality: volumeLocality, preferences: [] }
   const near = volumeLocality === 'Preferred' ? attached : []
@@ -190,6 +196,11 @@ function dataRules(
     keeps: (node: number) => Number(rows.includes(node)),
   }))
   return { attached: [], locality: 'Required', preferences }
+}
+
+/** Whether any node can attach only volumes that have a replica there. */
+function hasLimitedDrbd({ nodes }: FleetView): boolean {
+  return nodes.some(needsLocalReplica)
 }
 
 /** Rows of the nodes with an up-to-date replica of a volume. */
@@ -216,7 +227,9 @@ export function standbyMode(
   if (demand.rules.pinned || !asked) return 'None'
   const lone = (volume: string) => (view.fleet.volumes.get(volume)?.pools.length ?? 2) < 2
   if (newVolumes.some(({ replicas }) => replicas < 2) || demand.volumes.some(lone)) return 'None'
-  return demand.volumeLocality === 'Required' ? 'Replica' : 'Any'
+  const isLocal =
+    demand.volumeLocality === 'Required' || (newVolumes.length > 0 && hasLimitedDrbd(view))
+  return isLocal ? 'Replica' : 'Any'
 }
 
 function numaRequest(

@@ -1,4 +1,5 @@
 /** Whether a node has a working hypervisor for the engine that runs a VM. */
+import { isTalos } from '@keelson/shared/model'
 import { engineOf, type StateView, vmEngineStatus } from '../../state/index.ts'
 import type { PlacementSubject } from '../types.ts'
 import type { FleetView } from '../view/index.ts'
@@ -18,6 +19,8 @@ export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolea
   const { meta, status } = view.nodes[node] ?? {}
   const { capabilities = [], hypervisor } = status ?? {}
   const mayEmulate = meta?.labels[EMULATION_LABEL] === 'true'
+  if (isLibvirt && isTalos(status?.os) && !status?.simulated && !hypervisor?.accelerator)
+    return 'Talos has no libvirt; install KubeVirt to run VMs there'
   if (isLibvirt && hypervisor) {
     const { accelerator, problem } = hypervisor
     if (accelerator === '') return problem

@@ -1,6 +1,6 @@
 /** Node filters for network reachability and reserved bandwidth. */
 
-import type { NetworkReservation } from '@keelson/shared/model'
+import { isTalos, type NetworkReservation } from '@keelson/shared/model'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import {
   bridgeTo,
@@ -62,8 +62,12 @@ function missingFor(
   const owner = fleet.nodes[node]!.labels[SWITCH_LABEL] ?? SHARED_SWITCH
   if (owner !== SHARED_SWITCH)
     return `node cannot carry network "${meta.name}" (${owner} controls its Open vSwitch)`
-  if (!nodes[node]?.status.capabilities.includes(CAPABILITY))
-    return `node cannot carry network "${meta.name}" (Open vSwitch or OVN is not responding)`
+  if (!nodes[node]?.status.capabilities.includes(CAPABILITY)) {
+    const why = isTalos(nodes[node]?.status.os)
+      ? 'the agent runs no OVN on Talos; use the pod network'
+      : 'Open vSwitch or OVN is not responding'
+    return `node cannot carry network "${meta.name}" (${why})`
+  }
   const mtuProblem = whyMtuTooLarge(state, nodes[node], spec)
   if (mtuProblem) return `node cannot carry network "${meta.name}" (${mtuProblem})`
   if (spec.kind === 'Geneve') return null

@@ -1,7 +1,11 @@
 /** Node filters for VMs, other than affinity and countable resources. */
 import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@keelson/shared/model'
 import { addressBitsFor } from '@keelson/shared/node-items'
-import { replicationProfileOf } from '../../state/index.ts'
+import {
+  needsLocalReplica,
+  replicationAddressProblem,
+  replicationProfileOf,
+} from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 import { assignmentsOn, iommuObstacle } from './assignments.ts'
@@ -155,7 +159,8 @@ function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | und
       if (!replicated) return `volume "${name}" is only on ${[...with_].join(', ')}`
       const profile = replicationProfileOf(nodes[node])
       if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
-      if (profile.quorum && !near) return null
+      if (!near && !needsLocalReplica(nodes[node]))
+        return replicationAddressProblem(nodes[node]) ?? null
       const { moduleVersion } = near
         ? replicationProfileOf(state.nodes.get(replicas[0]!.node))!
         : profile

@@ -1,6 +1,6 @@
 /** Builds the cluster model for simulations from the stored records. */
 import type { Flavor, Node, PlacementPolicy, VirtualMachine, Volume } from '@keelson/shared/model'
-import { engineOf, policyId, poolId, type StateView } from '../../state/index.ts'
+import { engineOf, needsLocalReplica, policyId, poolId, type StateView } from '../../state/index.ts'
 import { vmReport, volumeReport } from '../explain/index.ts'
 import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
@@ -47,12 +47,14 @@ export function placedRules(view: FleetView): PlacedRules {
   const vms = new Map<string, VmRules>()
   const votes = new Map<string, VolumeVotes>()
   const vmMasks = createMaskShare()
+  // Without diskless clients, each VM's nodes depend on where its own replicas are.
+  const isLimited = nodes.some(needsLocalReplica)
   const volumeMasks = createMaskShare()
   return {
     gone: Uint8Array.from(fleet.nodes, (_, row) => Number(nodes[row]?.status.phase !== 'Online')),
     vm(name) {
       const record = state.virtualMachines.get(name)
-      const rules = vms.get(name) ?? (record ? vmRules(view, record, vmMasks) : NONE)
+      const rules = vms.get(name) ?? (record ? vmRules(view, record, vmMasks, isLimited) : NONE)
       vms.set(name, rules)
       return rules
     },
@@ -80,7 +82,12 @@ function createMaskShare(): MaskShare {
   }
 }
 
-function vmRules(view: FleetView, record: VirtualMachine, share: MaskShare): VmRules {
+function vmRules(
+  view: FleetView,
+  record: VirtualMachine,
+  share: MaskShare,
+  isLimited: boolean,
+): VmRules {
   const { fleet, state } = view
   const { meta, spec, status } = record
   const { labels, name, uid } = meta
@@ -94,7 +101,11 @@ function vmRules(view: FleetView, record: VirtualMachine, share: MaskShare): VmR
   )
   const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
   const own =
-    view.bound.has(`vm/${name}`) || hasAssignments || !replicated || sharesVolume(state, name)
+    isLimited ||
+    view.bound.has(`vm/${name}`) ||
+    hasAssignments ||
+    !replicated ||
+    sharesVolume(state, name)
   const networks = spec.interfaces.map(({ network, reservedBitsPerSecond: rate = 0 }) => [
     network,
     rate > 0,

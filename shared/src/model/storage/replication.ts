@@ -21,3 +21,15 @@ export const DEFAULT_REPLICATION_SETTINGS: ReplicationSettings = {
 export function isLinked(peer: Pick<PeerState, 'connection' | 'replication'>): boolean {
   return peer.connection === 'Connected' && peer.replication !== 'Off'
 }
+
+/**
+ * Whether a node with this DRBD module may use a volume without having a replica. 8.4 cannot, and
+ * before 9.2.19 and 9.3.3 its writes could be missing on a replica that had been disconnected. An
+ * unknown version has no limits.
+ */
+export function supportsDisklessClients(moduleVersion: string): boolean {
+  if (moduleVersion === '') return true
+  const [major = 0, minor = 0, patch = 0] = moduleVersion.split(/\D/).map(Number)
+  if (major !== 9) return major > 9
+  return minor > 3 || (minor === 3 && patch >= 3) || (minor === 2 && patch >= 19)
+}

@@ -7,6 +7,7 @@ import {
   checkTaints,
   formatTaint,
   type Hello,
+  isLocalOnlyAddress,
   type JoinToken,
   type Node,
   sameData,
@@ -105,8 +106,9 @@ function newNode({ node, labels, stamp }: CommandOf<'EnrollNode'>): Node {
 
 /** An agent has opened a session: its node is online. */
 export function decideRecordHello(state: StateView, command: CommandOf<'RecordHello'>): Decision {
-  const { hello, address, stamp } = command
-  const node = state.nodes.get(hello.node)
+  const { address, stamp } = command
+  const node = state.nodes.get(command.hello.node)
+  const hello = withReachableAddress(command.hello, node, address)
   if (!node || node.meta.deletionRequestedAt !== undefined)
     throw new KeelsonError('PERMISSION_DENIED', `node "${hello.node}" is not enrolled here`, {
       details: ['it was deleted; join it again with a new token'],
@@ -122,7 +124,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
   if (node.status.bootId !== '' && node.status.bootId !== hello.bootId)
     draft.event('Normal', 'NodeRebooted', `node/${hello.node}`, `boot id ${hello.bootId}`)
   keepAhead(draft, hello)
-  if (hasReplicationChanged(node, hello) && state.nodeIndex.volumesOn(hello.node).size > 0)
+  if (hasReplicationChanged(node, hello, address) && state.nodeIndex.volumesOn(hello.node).size > 0)
     draft.touchNode(hello.node)
   const connected = withHello(node, hello, address)
   checkCanEncrypt(state, connected)
@@ -163,6 +165,19 @@ function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
   )
 }
 
+/**
+ * An agent that starts before its network or DNS does not know its address. The node then keeps its
+ * previous one, or gets the one from which it has connected.
+ */
+function withReachableAddress(hello: Hello, node: Node | undefined, source: string): Hello {
+  const { replication } = hello
+  if (!replication || !isLocalOnlyAddress(replication.address)) return hello
+  const address = [node?.status.replication?.address, source].find(
+    (one) => one && !isLocalOnlyAddress(one),
+  )
+  return address ? { ...hello, replication: { ...replication, address } } : hello
+}
+
 function withHello(node: Node, hello: Hello, address: string): Node {
   const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
   const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
@@ -193,8 +208,8 @@ function withHello(node: Node, hello: Hello, address: string): Node {
  * Whether a node reports different replication details than before. That changes its peers' desired
  * states too, which may exceed one transaction and so follow by RefreshDocuments.
  */
-export function hasReplicationChanged({ status }: Node, { replication }: Hello): boolean {
-  return !sameData(status.replication, replication)
+export function hasReplicationChanged(node: Node, hello: Hello, source: string): boolean {
+  return !sameData(node.status.replication, withReachableAddress(hello, node, source).replication)
 }
 
 /** Increments the generation of nodes whose desired state changed because of a peer. */

@@ -1,6 +1,6 @@
 /** Creates, changes and deletes bridges. The ID of a bridge is "NODE/NAME". */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type BridgeSpec, checkName, sameData } from '@keelson/shared/model'
+import { type BridgeSpec, checkName, isTalos, sameData } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import {
@@ -94,11 +94,16 @@ export function findBridge(state: StateView, name: string, node: string): string
 
 /** Refuses a bridge that its node cannot have, or that conflicts with the node's other bridges. */
 function checkBridge(state: StateView, name: string, spec: BridgeSpec): void {
-  if (!findNode(state, spec.node).status.capabilities.includes('bridge'))
+  const { capabilities, os } = findNode(state, spec.node).status
+  if (!capabilities.includes('bridge')) {
+    const why = isTalos(os)
+      ? "Talos has no Open vSwitch; define bridges in the node's machine configuration"
+      : 'Open vSwitch is not responding on the node (Debian: apt-get install openvswitch-switch)'
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `node "${spec.node}" cannot have a bridge: Open vSwitch is not responding on the node (Debian: apt-get install openvswitch-switch)`,
+      `node "${spec.node}" cannot have a bridge: ${why}`,
     )
+  }
   const table = state.table('ovsBridge')
   const others = table
     .idsWithPrefix(`${spec.node}/`)

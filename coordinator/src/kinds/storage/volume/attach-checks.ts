@@ -3,7 +3,9 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import {
   type Draft,
+  needsLocalReplica,
   parkedNode,
+  replicationAddressProblem,
   replicationProfileOf,
   type StateView,
 } from '../../../state/index.ts'
@@ -35,6 +37,8 @@ export function withUsableReplica(
   // A move that still removes snapshots would take a new client on its source for the old replica.
   const isLeaving = own ? own.phase === 'Deleting' : move?.fromNode === node && move.toNode !== ''
   if (isLeaving) refuseVolume(volume, `is still being removed from ${node}`)
+  if (!own || (!isDiskful(own) && needsLocalReplica(draft.state.nodes.get(node))))
+    requireDisklessSupport(draft.state, volume, node)
   if (!own) return addClient(draft.state, volume, node)
   if (parkedNode(draft.state, volume) === node)
     refuseVolume(
@@ -130,13 +134,12 @@ function refuseUnready(volume: Volume, { message, node, phase }: Replica): never
   )
 }
 
-/** The volume with a replica that reaches the data of others. */
-function addClient(state: StateView, volume: Volume, node: string): Volume {
-  const { replicas } = volume.status
-  const places = replicas.filter(isDiskful).map((one) => one.node)
+/** Applies to a tiebreaker's node too. */
+function requireDisklessSupport(state: StateView, volume: Volume, node: string): void {
+  const places = volume.status.replicas.filter(isDiskful).map((one) => one.node)
   for (const name of [node, ...places]) {
     const profile = replicationProfileOf(state.nodes.get(name))
-    if (profile?.quorum) continue
+    if (profile?.quorum && (name !== node || !needsLocalReplica(state.nodes.get(node)))) continue
     const why = profile
       ? `DRBD ${profile.moduleVersion} on ${name} does not support diskless clients`
       : `${name} cannot replicate (no DRBD)`
@@ -146,6 +149,13 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
       `attach it on ${places.join(' or ')}, or move a replica to ${node} first`,
     )
   }
+}
+
+/** The volume with a replica that reaches the data of others. */
+function addClient(state: StateView, volume: Volume, node: string): Volume {
+  const { replicas } = volume.status
+  const unreachable = replicationAddressProblem(state.nodes.get(node))
+  if (unreachable) refuseVolume(volume, `cannot be used on ${node}: ${unreachable}`)
   if (replicas.length >= MAXIMUM_NODES)
     refuseVolume(
       volume,

@@ -1,7 +1,12 @@
 /** Tells the creator of a VM that a drain of its node would have to restart it. */
 import type { VirtualMachine, Volume } from '@keelson/shared/model'
 import { demandOfVm, fleetView, staticVmRules } from '../../../placement/index.ts'
-import { type Draft, engineOf, replicationProfileOf } from '../../../state/index.ts'
+import {
+  type Draft,
+  engineOf,
+  needsLocalReplica,
+  replicationProfileOf,
+} from '../../../state/index.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
@@ -56,7 +61,8 @@ function whyNoTarget(
     )
   let obstacle: string | undefined
   for (const name of spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()) {
-    if (name === status.node || (needsReplica && !hasData(name))) continue
+    if (name === status.node) continue
+    if ((needsReplica || needsLocalReplica(state.nodes.get(name))) && !hasData(name)) continue
     if (rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)) continue
     const why = isLibvirt ? whyNotMigratableTo(state, vm, name) : undefined
     if (why === undefined) return undefined
