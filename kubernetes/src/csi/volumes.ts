@@ -14,7 +14,13 @@ import type {
 } from '@keelson/shared/csi-api'
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { type Cluster, isReplicated, volumeWriterNodes } from '../cluster/index.ts'
+import {
+  type Cluster,
+  isReachLimited,
+  isReplicated,
+  reachLabelsOfVolume,
+  volumeWriterNodes,
+} from '../cluster/index.ts'
 import { paginateByName } from './page.ts'
 import {
   type ClassParameters,
@@ -61,7 +67,8 @@ export function volumeHandlers(cluster: Cluster): Handlers {
         { ...volumeWaitTarget(name), isSettled: isReady },
         context,
       )
-      return { volume: { ...csiVolume(volume!), contentSource: request.volumeContentSource } }
+      const created = csiVolume(volume!, isReachLimited(cluster.nodes.all()))
+      return { volume: { ...created, contentSource: request.volumeContentSource } }
     },
 
     async deleteVolume({ volumeId }, context) {
@@ -74,8 +81,9 @@ export function volumeHandlers(cluster: Cluster): Handlers {
     async listVolumes({ maxEntries, startingToken }) {
       const there = [...volumes.all().values()].filter(({ meta }) => !meta?.deletionRequestedAt)
       const { items, nextToken } = paginateByName(there, maxEntries, startingToken)
+      const isLimited = isReachLimited(cluster.nodes.all())
       const entries = items.map((volume) => ({
-        volume: csiVolume(volume),
+        volume: csiVolume(volume, isLimited),
         status: { publishedNodeIds: [...volumeWriterNodes(volume)] },
       }))
       return { entries, nextToken }
@@ -199,14 +207,17 @@ export function volumeWaitTarget(name: string) {
   }
 }
 
-/** A volume as Kubernetes sees it: a replicated one can be reached from everywhere. */
-function csiVolume(volume: Volume): CsiVolume {
-  const nodes = isReplicated(volume) ? [] : volume.status!.replicas.map(({ node }) => node)
+/** A volume as Kubernetes sees it. Every node can attach a replicated one, unless `isLimited`. */
+function csiVolume(volume: Volume, isLimited: boolean): CsiVolume {
+  const labels = isLimited ? reachLabelsOfVolume(volume) : []
+  const places = isReplicated(volume)
+    ? labels.map((label) => ({ [label]: 'true' }))
+    : volume.status!.replicas.map(({ node }) => ({ [NODE_SEGMENT]: node }))
   return {
     capacityBytes: volume.spec!.sizeBytes,
     volumeId: volume.meta!.name,
     volumeContext: {},
     contentSource: undefined,
-    accessibleTopology: nodes.map((node) => ({ segments: { [NODE_SEGMENT]: node } })),
+    accessibleTopology: places.map((segments) => ({ segments })),
   }
 }

@@ -1,5 +1,6 @@
 /** Filters and scores nodes for a pod by the location of its volumes. */
 import { type Node, NodePhase, ReplicaPhase, ReplicaRole, type Volume } from '@keelson/shared/api'
+import { hasReplicaOn, isReplicated, needsLocalReplica } from '../cluster/index.ts'
 
 /** Highest score that the scheduler knows. */
 const BEST = 10
@@ -26,4 +27,11 @@ export function whyCannotMount(name: string, host: Node | undefined): string | u
   const since = host.status?.offlineSince
   const silence = since ? ` since ${since.toISOString().slice(0, 19)}Z` : ''
   return `the Keelson agent on node ${name} is unreachable${silence}`
+}
+
+/** Why the node's DRBD cannot attach the volumes, for PersistentVolumes without a node affinity. */
+export function whyCannotAttach(host: Node, volumes: readonly Volume[]): string | undefined {
+  if (!needsLocalReplica(host)) return undefined
+  const remote = volumes.find((one) => isReplicated(one) && !hasReplicaOn(one, host.meta!.name))
+  return remote && `the node's DRBD version needs a local replica of volume ${remote.meta!.name}`
 }

@@ -21,6 +21,7 @@ import {
   createEvictionController,
   createNodeController,
   createOvsOwnerController,
+  createVolumeReachController,
 } from './node/index.ts'
 import {
   comparePersistentVolumes,
@@ -82,6 +83,7 @@ export function createAllControllers(
     createNodeController(world),
     createEvictionController(world),
     createOvsOwnerController(world),
+    createVolumeReachController(world),
     createPodUsageController(world),
     createPersistentVolumeController(world),
     comparePersistentVolumes(world),

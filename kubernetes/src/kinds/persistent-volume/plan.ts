@@ -5,7 +5,13 @@
 import type { Volume } from '@keelson/shared/api'
 import { DRIVER, NODE_SEGMENT } from '@keelson/shared/csi'
 import { checkLabels } from '@keelson/shared/model'
-import { CLAIM_NAME, CLAIM_NAMESPACE, claimOf, isReplicated } from '../../cluster/index.ts'
+import {
+  CLAIM_NAME,
+  CLAIM_NAMESPACE,
+  claimOf,
+  isReplicated,
+  reachLabelsOfVolume,
+} from '../../cluster/index.ts'
 import type { Claim, PersistentVolume } from './objects.ts'
 
 const CLASS = 'csi.keelson.io/storage-class'
@@ -85,6 +91,7 @@ export function planMissingPersistentVolume(
   volume: Volume,
   claim: Claim | undefined,
   now: number,
+  isReachLimited = false,
 ): PersistentVolume | number | undefined {
   const [namespace, name] = claimOf(volume)?.split('/') ?? []
   const { createdAt, deletionRequestedAt, labels, name: handle } = volume.meta!
@@ -96,6 +103,11 @@ export function planMissingPersistentVolume(
   const nodes = volume.status!.replicas
   const isBound = claim?.spec.volumeName === handle
   const place = { key: NODE_SEGMENT, operator: 'In', values: nodes.map(({ node }) => node) }
+  const reach = isReachLimited ? reachLabelsOfVolume(volume) : []
+  const places = isReplicated(volume)
+    ? reach.map((key) => ({ key, operator: 'In', values: ['true'] }))
+    : [place]
+  const nodeSelectorTerms = places.map((one) => ({ matchExpressions: [one] }))
   const filesystem = labels[FILESYSTEM]
   return {
     metadata: {
@@ -113,9 +125,7 @@ export function planMissingPersistentVolume(
       persistentVolumeReclaimPolicy: 'Retain',
       storageClassName: labels[CLASS] ?? '',
       volumeMode: labels[MODE] ?? 'Filesystem',
-      ...(!isReplicated(volume) && {
-        nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [place] }] } },
-      }),
+      ...(places.length > 0 && { nodeAffinity: { required: { nodeSelectorTerms } } }),
     },
   }
 }
