@@ -101,7 +101,9 @@ describe('the manifests together', () => {
     ] as const) {
       const { args, env } = containers.find((one) => one.name === name)
       const variables = Object.fromEntries(env.map((one: Manifest) => [one.name, one.value]))
-      const expanded = args.map((arg: string) => arg.replace('$(NAMESPACE)', 'keelson-csi'))
+      const expanded = args.map((arg: string) =>
+        arg.replace('$(NAMESPACE)', 'keelson-csi').replace('$(NODE_IP)', '192.0.2.1'),
+      )
       expect(parse(expanded, variables)).toMatchObject({ command: 'run', options: { servers } })
     }
   })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Logger } from '@keelson/shared/logging'
-import type { NodeReplication } from '@keelson/shared/model'
+import { isLocalOnlyAddress, type NodeReplication } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createDrbdDriver, type ReplicationDriver } from '../storage/drbd/index.ts'
 
@@ -21,6 +21,7 @@ export interface NodeReplicationOptions {
   readonly address: string | undefined
   /** "host:port" of the coordinators. */
   readonly servers: readonly string[]
+  readonly isTalos?: boolean
   /** Something changed by itself. */
   readonly onChange: () => void
 }
@@ -54,17 +55,23 @@ export async function openNodeReplication(
     return { driver, facts: { address, ...driver.abilities } }
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code !== 'FAILED_PRECONDITION') throw error
-    log.info({ reason: error.message }, 'this host replicates no volumes')
+    const reason = error.message
+    if (options.isTalos)
+      log.warn({ reason }, 'DRBD is missing: see keelson talos apply --replicated')
+    else log.info({ reason }, 'this host replicates no volumes')
     return undefined
   }
 }
 
-/** The local address on the route to the first server that has one. Sends no packet. */
+/**
+ * The local address on the route to the first remote server, or else a loopback address, which the
+ * coordinator gives to no peer. Sends no packet.
+ */
 export async function findSourceAddress(servers: readonly string[]): Promise<string> {
   for (const server of servers) {
     const host = server.slice(0, server.lastIndexOf(':')).replaceAll(/^\[|\]$/g, '')
     const address = await ownAddress(host).catch(() => undefined)
-    if (address !== undefined) return address
+    if (address !== undefined && !isLocalOnlyAddress(address)) return address
   }
   return '127.0.0.1'
 }
@@ -73,6 +80,8 @@ function ownAddress(host: string): Promise<string> {
   const socket = createSocket(isIP(host) === 6 ? 'udp6' : 'udp4')
   return new Promise<string>((resolve, reject) => {
     socket.once('error', reject)
-    socket.connect(9, host, () => resolve(socket.address().address))
+    // A callback would get the error instead.
+    socket.once('connect', () => resolve(socket.address().address))
+    socket.connect(9, host)
   }).finally(() => socket.close())
 }

@@ -22,6 +22,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { acquireFileLock, type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import { openAddressBook } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
+import { isTalos } from '@keelson/shared/model'
 import { type Clock, createSteadyClock, type Rng } from '@keelson/shared/runtime'
 import { defaultNodeName, type RunOptions } from '../config/index.ts'
 import {
@@ -56,6 +57,7 @@ import { createLoggedRunner } from './logged-runner.ts'
 import { AGENT_VERSION, readNodeFacts } from './node-facts.ts'
 import { openNodeStorage } from './node-storage.ts'
 import { prepareRuntimeDirectory } from './runtime-directory.ts'
+import { releaseDrbdAtShutdown } from './talos-shutdown.ts'
 
 /** Dependencies that the process provides to its agent. */
 export interface NodeAgentDeps {
@@ -124,6 +126,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
   const places = { runner, clock, dataDirectory, deviceDirectory }
   const wireguard = await openWireguard(ledger, { ...places, node, servers, sysroot })
   const { driver, missing, poolKeys, poolKinds } = await openNodeStorage(places)
+  const isOnTalos = isTalos(readNodeFacts(sysroot).os)
   let running: Agent | undefined
   const replication = await openNodeReplication({
     ...places,
@@ -131,6 +134,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     log,
     address: options.replicationAddress,
     servers,
+    isTalos: isOnTalos,
     onChange: () => running?.replan(),
   })
   const credentials = createCredentials({
@@ -138,7 +142,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     node,
     ...coordinators,
     labels,
-    joinToken: () => readJoinToken(options),
+    joinToken: () => readJoinToken(options, node),
     heldCluster: () => ledger.current()?.clusterId ?? '',
     onEnrolled: () => discardWireguardKey(dataDirectory),
     clock,
@@ -243,7 +247,9 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       if (kubelet) await (await kubelet)?.close(PODS_WAIT_MS)
       if (watchdog) await watchdog.stop()
       await Promise.all([agent.stop(), credentials.stop()])
+      const resources = [...(replication?.driver.list()?.values() ?? [])]
       await replication?.driver.stop()
+      if (isOnTalos) await releaseDrbdAtShutdown(runner, resources, log)
       transport.close()
     },
   }

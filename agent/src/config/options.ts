@@ -84,6 +84,7 @@ Flags of run:
   --server HOST:PORT[,…]  coordinator addresses (env KEELSON_SERVER; default ${DEFAULT_SERVER})
   --node NAME             node name, a DNS label (default: the hostname)
   --join-token-file FILE  join token for the first start, or env KEELSON_JOIN_TOKEN
+                          (FILE.NODE is used instead if it exists)
   --label KEY=VALUE       label to set when the node first joins; may be repeated
   --replication-address IP  local address for DRBD replication
                           (default: the address used to reach the coordinator)

@@ -36,7 +36,12 @@ spec:
             - run
             - --join-token-file=/etc/keelson/join/token
             - --csi-socket=/var/lib/kubelet/plugins/csi.keelson.io/csi.sock
+            - --replication-address=$(NODE_IP)
           env:
+            - name: NODE_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.hostIP
             - name: KEELSON_SERVER
               value: keelson-coordinator-0.keelson-coordinator.keelson.svc:7443,keelson-coordinator-1.keelson-coordinator.keelson.svc:7443,keelson-coordinator-2.keelson-coordinator.keelson.svc:7443
           securityContext:

@@ -186,6 +186,17 @@ describe('mounts and swap', () => {
     expect(disk('sda').usage).not.toBe('OS')
   })
 
+  it("finds Talos' system disk, although the root is a loop device", async () => {
+    using tree = tempTree('r660-2s')
+    mountinfo(
+      tree,
+      '22 1 7:0 / / ro - squashfs /dev/loop0 ro',
+      '23 22 8:2 / /var rw - xfs /dev/sda2 rw',
+    )
+    const { disk } = await disksOf(tree.root)
+    expect(disk('sda')).toMatchObject({ usage: 'OS', signature: '/var on sda2' })
+  })
+
   it('btrfs is found by its source, for its mounts have numbers of their own', async () => {
     using tree = tempTree('r660-2s')
     mountinfo(tree, '22 1 0:30 /@ / rw - btrfs /dev/sda2 rw')
