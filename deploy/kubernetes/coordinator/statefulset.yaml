@@ -67,7 +67,7 @@ spec:
         - name: etcd
           image: keelson-coordinator
           command:
-            - etcd
+            - keelson-etcd
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/keelson/etcd
             - --initial-cluster-token=keelson

@@ -21,6 +21,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   iproute2: ['ip', 'ss'],
   kmod: ['modprobe'],
   ledmon: ['ledctl'],
+  'libvirt-clients': ['virsh'],
   lldpd: ['lldpcli'],
   lvm2: [
     'lvm',
@@ -33,20 +34,25 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
     'pvremove',
     'vgchange',
     'vgcreate',
+    'vgextend',
     'vgremove',
   ],
   mount: ['losetup', 'mount', 'umount'],
+  'openvswitch-common': ['ovsdb-tool'],
   'openvswitch-switch': ['ovs-vsctl', 'ovs-vswitchd'],
   'ovn-central': ['ovn-nbctl', 'ovn-northd'],
   'ovn-host': ['ovn-controller'],
   'qemu-utils': ['qemu-img'],
   restic: ['restic'],
   smartmontools: ['smartctl'],
+  'swtpm-tools': ['swtpm_setup'],
   'thin-provisioning-tools': ['thin_check', 'thin_delta', 'thin_dump', 'thin_repair'],
+  udev: ['udevadm'],
   'util-linux': [
     'blkdiscard',
     'blkid',
     'blockdev',
+    'dmesg',
     'fallocate',
     'flock',
     'fsfreeze',
@@ -54,6 +60,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
     'prlimit',
     'setpriv',
     'setsid',
+    'taskset',
     'unshare',
     'wipefs',
   ],
@@ -63,7 +70,9 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'zfsutils-linux': ['/lib/udev/zvol_id', 'zfs', 'zpool', 'zstream'],
   zstd: ['zstd'],
 }
-const PACKAGE_OF: ReadonlyMap<string, string> = new Map(
+
+/** The Debian package of each tool. */
+export const PACKAGE_OF: ReadonlyMap<string, string> = new Map(
   Object.entries(PACKAGES).flatMap(([name, tools]) => tools.map((tool) => [tool, name] as const)),
 )
 

@@ -105,5 +105,7 @@ export async function eraseKeys(runner: CommandRunner, disk: string): Promise<vo
 }
 
 function cryptsetup(args: readonly string[]): Command {
-  return { file: 'cryptsetup', args: ['--batch-mode', ...args], ...LIMITS }
+  // In a container, cryptsetup would wait forever on a semaphore that the host's udev cannot see.
+  const env = process.env.KEELSON_CONTAINER === '1' ? { DM_DISABLE_UDEV: '1' } : {}
+  return { file: 'cryptsetup', args: ['--batch-mode', ...args], env, ...LIMITS }
 }
