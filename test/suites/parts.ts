@@ -96,6 +96,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('backups to S3', 0.8),
     tests('switches', 0.7),
     tests('fencing', 0.7),
+    withNodeLoader(tests('talos', 0.5)),
     tests('console', 0.9),
     long(tests('packages', 0.9, [SERVER])),
     tests('etcd network faults', 0.2),

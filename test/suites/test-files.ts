@@ -27,6 +27,7 @@ const RULES = [
     fixture: /\b(createTestNodes|plugGuest)\(|\/(switch|node)-fixture\.ts'|'ovsdb-tool'/,
   },
   { part: 'backups to S3', fixture: /\bstartSeaweedFs\(/ },
+  { part: 'talos', path: /^test\/talos\/(?!hardware)/ },
   { part: 'fencing', path: /^test\/fencing\// },
   { part: 'packages', path: /^test\/package\/(debian|npm)\./ },
   { part: 'etcd network faults', path: /^test\/chaos\/bad-network\./ },

@@ -41,6 +41,11 @@ const FIELDS: Readonly<Record<string, string>> = {
   'SecurityStates.talos.dev':
     'secureBoot ukiSigningKeyFingerprint pcrSigningKeyFingerprint selinuxState fipsState ' +
     'bootedWithUKI moduleSignatureEnforced',
+  'ExtensionStatuses.runtime.talos.dev': 'image metadata',
+  'ExtensionStatuses.runtime.talos.dev metadata': 'name version author description compatibility',
+  'MachineStatuses.runtime.talos.dev': 'stage status',
+  'MachineStatuses.runtime.talos.dev status': 'ready unmetConditions',
+  'Services.v1alpha1.talos.dev': 'running healthy unknown',
   'TimeStatuses.v1alpha1.talos.dev': 'synced epoch syncDisabled',
 }
 
@@ -51,4 +56,15 @@ export function unpublishedFields(place: string, spec: unknown): readonly string
   return Object.entries(spec).flatMap(([field, value]) =>
     known.has(field) ? unpublishedFields(`${place} ${field}`, value) : [`${place} ${field}`],
   )
+}
+
+/** The first minor version with a type, if Talos 1.10 lacks it. */
+const SINCE: Readonly<Record<string, number>> = {
+  'LoadedKernelModules.runtime.talos.dev': 11,
+  'BootIDs.runtime.talos.dev': 14,
+}
+
+/** Whether a version of Talos, such as "v1.13.9", has a resource type. */
+export function hasType(version: string, type: string): boolean {
+  return type in FIELDS && Number(version.split('.')[1]) >= (SINCE[type] ?? 0)
 }

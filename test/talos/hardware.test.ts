@@ -13,15 +13,17 @@ import { HardwareInventory } from '@keelson/shared/api'
 import { hardwareInventoryCodec } from '@keelson/shared/codec'
 import type { HardwareSection } from '@keelson/shared/model'
 import { systemClock } from '@keelson/shared/runtime'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { startTalosDouble, type TalosDouble } from './machine-api.ts'
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import { createFakeNode } from './fake-node.ts'
+import { type FakeTalos, startFakeTalos } from './machine-api.ts'
 
 const TREE = new URL('../../agent/src/hardware/fixtures/r660-2s', import.meta.url)
 const RESOURCES_YAML = readFileSync(new URL('r660-2s.yaml', import.meta.url), 'utf8')
 
 let directory: string
 let sysroot: string
-let host: TalosDouble
+let host: FakeTalos
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'keelson-talos-'))
@@ -29,11 +31,16 @@ beforeAll(async () => {
   cpSync(fileURLToPath(TREE), sysroot, { recursive: true, verbatimSymlinks: true })
   const release = 'ID=talos\nVERSION_ID=v1.13.6\nPRETTY_NAME="Talos (v1.13.6)"\n'
   writeFileSync(join(sysroot, 'etc/os-release'), release)
-  host = await startTalosDouble({ resourcesYaml: RESOURCES_YAML, sysroot })
+  const resources = parseAllDocuments(RESOURCES_YAML).map((document) => document.toJS())
+  host = await startFakeTalos([createFakeNode('10.0.0.5', { hardware: { resources, sysroot } })])
   writeFileSync(join(directory, 'talosconfig'), host.talosconfig)
 })
+beforeEach(() => {
+  host.role = 'os:reader'
+  host.nodes[0]!.version = 'v1.14.0'
+})
 afterAll(() => {
-  host.close()
+  host[Symbol.dispose]()
   rmSync(directory, { recursive: true })
 })
 
@@ -89,6 +96,24 @@ describe('a host that both describe', () => {
 })
 
 describe('asking a host', () => {
+  it.each([
+    ['v1.10.9', ['BootIDs', 'LoadedKernelModules']],
+    ['v1.11.6', ['BootIDs']],
+    ['v1.13.9', ['BootIDs']],
+    ['v1.14.0', []],
+  ])('with Talos %s reports gaps for %j', async (version, types) => {
+    host.nodes[0]!.version = version
+    const { code, stdout } = await keelson('talos hardware --talosconfig talosconfig -o json')
+    expect(code).toBe(0)
+    expect(stdout.match(/(?<=does not list )\w+/g)?.sort() ?? []).toEqual(types)
+  })
+
+  it('without the right role names it', async () => {
+    host.role = 'os:etcd:backup'
+    const { code, stderr } = await keelson('talos hardware --talosconfig talosconfig')
+    expect([code, stderr]).toEqual([8, expect.stringContaining('needs the role os:reader')])
+  })
+
   it('that the endpoint does not know says so', async () => {
     const { code, stderr } = await keelson(
       'talos hardware --talosconfig talosconfig --node 10.9.9.9',
@@ -98,8 +123,7 @@ describe('asking a host', () => {
   })
 
   it('with a certificate of another cluster is refused by either side', async () => {
-    const other = await startTalosDouble({ resourcesYaml: RESOURCES_YAML, sysroot })
-    other.close()
+    using other = await startFakeTalos(host.nodes)
     const config = other.talosconfig.replace(other.address, host.address)
     writeFileSync(join(directory, 'other'), config)
     const { code, stderr } = await keelson('talos hardware --talosconfig other')

@@ -1,56 +1,38 @@
-/**
- * A fake of a Talos node's machine API: gRPC over mutual TLS with Ed25519 keys, which answers
- * from resources as talosctl prints them, and from /proc of a recorded tree.
- */
+/** A fake Talos endpoint: gRPC over mutual TLS with Ed25519 keys, which proxies to fake nodes. */
 import type { webcrypto } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import {
-  type Metadata,
   Server,
   ServerCredentials,
   type ServerWritableStream,
+  type sendUnaryData,
   status,
+  type UntypedServiceImplementation,
 } from '@grpc/grpc-js'
 import { createAuthority, loadAuthority } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { MachineServiceService, StateService } from '@keelson/shared/talos-api'
+import { stringify } from 'yaml'
+import type { FakeNode } from './fake-node.ts'
 import {
-  CPUInfo,
-  type ListRequest,
-  type ListResponse,
-  MachineServiceService,
-  StateService,
-} from '@keelson/shared/talos-api'
-import { parseAllDocuments, stringify } from 'yaml'
-import { unpublishedFields } from './definitions.ts'
+  changingMethods,
+  type FakeMethod,
+  type FakeTalosState,
+  fail,
+  readingMethods,
+  requireRole,
+  stateMethods,
+} from './fake-services.ts'
 
-/** What the double answers from. */
-export interface TalosRecording {
-  /** Documents of `talosctl get … -o yaml`. */
-  readonly resourcesYaml: string
-  /** Root with /proc/cpuinfo and /proc/meminfo. */
-  readonly sysroot: string
-}
-
-/** A host that listens. */
-export interface TalosDouble {
+/** A listening endpoint. */
+export interface FakeTalos extends FakeTalosState, Disposable {
   /** "127.0.0.1:port". */
   readonly address: string
-  /** Name by which calls ask for this host. */
-  readonly node: string
   /** A talosconfig with one context, as talosctl writes it. */
   readonly talosconfig: string
-  close(): void
 }
 
-interface Resource {
-  readonly node: string
-  readonly metadata: { readonly namespace: string; readonly type: string; readonly id: string }
-  readonly spec: unknown
-}
-
-/** Starts one on a free port of the loopback. */
-export async function startTalosDouble(recording: TalosRecording): Promise<TalosDouble> {
+/** Listens on a free loopback port. */
+export async function startFakeTalos(nodes: readonly FakeNode[]): Promise<FakeTalos> {
   const parts = { clock: systemClock, rng: systemRng }
   const authority = await loadAuthority(await createAuthority({ name: 'talos', ...parts }), parts)
   const issue = async (usage: 'serverAuth' | 'clientAuth') => {
@@ -64,14 +46,11 @@ export async function startTalosDouble(recording: TalosRecording): Promise<Talos
   }
   const own = await issue('serverAuth')
   const user = await issue('clientAuth')
-  const resources = parseAllDocuments(recording.resourcesYaml).map((one) => one.toJS() as Resource)
-  const foreign = resources.flatMap(({ metadata, spec }) => unpublishedFields(metadata.type, spec))
-  if (foreign.length > 0) throw new Error(`Talos has no such fields: ${foreign.join(', ')}`)
-  const node = resources[0]!.node
-
+  const state: FakeTalosState = { nodes, role: 'os:admin', images: new Map(), log: [] }
   const server = new Server()
-  serveResources(server, resources, node)
-  serveMachine(server, recording.sysroot)
+  const machine = { ...readingMethods(state), ...changingMethods(state) }
+  server.addService(StateService as never, proxied(state, stateMethods(state)))
+  server.addService(MachineServiceService as never, proxied(state, machine))
   const credentials = ServerCredentials.createSsl(
     Buffer.from(authority.certificatePem),
     [
@@ -91,62 +70,46 @@ export async function startTalosDouble(recording: TalosRecording): Promise<Talos
   const base64 = (text: string) => Buffer.from(text).toString('base64')
   const context = {
     endpoints: [address],
-    nodes: [node],
+    nodes: nodes.map((node) => node.address),
     ca: base64(authority.certificatePem),
     crt: base64(user.certificate),
     key: base64(user.pem('ED25519 PRIVATE KEY')),
   }
   const talosconfig = stringify({ context: 'lab', contexts: { lab: context } })
-  return { address, node, talosconfig, close: () => server.forceShutdown() }
+  return Object.assign(state, {
+    address,
+    talosconfig,
+    [Symbol.dispose]: () => server.forceShutdown(),
+  })
 }
 
-function serveResources(server: Server, resources: readonly Resource[], node: string): void {
-  server.addService(StateService as never, {
-    list(call: ServerWritableStream<ListRequest, ListResponse>) {
-      if (!isMeant(call.metadata, node))
-        return call.emit('error', { code: status.UNAVAILABLE, details: 'no route to that node' })
-      const { namespace, type } = call.request
-      for (const { metadata, spec } of resources)
-        if (metadata.namespace === namespace && metadata.type === type)
-          call.write({ resource: { metadata, spec: { yamlSpec: stringify(spec) } } })
+type Call = ServerWritableStream<never, unknown>
+
+/** Passes each call to the node that its metadata names. */
+function proxied(
+  state: FakeTalosState,
+  methods: Record<string, FakeMethod>,
+): UntypedServiceImplementation {
+  async function handle(
+    method: FakeMethod,
+    call: Call,
+    respond?: sendUnaryData<unknown>,
+  ): Promise<void> {
+    try {
+      const [wanted] = [...call.metadata.get('node'), ...call.metadata.get('nodes')]
+      const node = state.nodes.find(({ address }) => wanted === undefined || address === wanted)
+      if (!node || node.stage === 'off') fail(status.UNAVAILABLE, 'no route to that node')
+      requireRole(state, 'os:reader')
+      const response = await method(node, call.request)
+      if (respond) return respond(null, response ?? {})
+      for (const message of response as unknown[]) call.write(message)
       call.end()
-    },
-  })
-}
-
-/** An endpoint hands calls on to the node they name. */
-function isMeant(metadata: Metadata, node: string): boolean {
-  const [wanted] = metadata.get('node')
-  return wanted === undefined || wanted === node
-}
-
-type Answer = (error: null, response: unknown) => void
-
-function serveMachine(server: Server, sysroot: string): void {
-  const proc = (file: string) => readFileSync(join(sysroot, 'proc', file), 'utf8')
-  server.addService(MachineServiceService as never, {
-    cpuInfo: (_: unknown, answer: Answer) =>
-      answer(null, { messages: [{ cpuInfo: proc('cpuinfo').trim().split('\n\n').map(cpuOf) }] }),
-    memory(_: unknown, answer: Answer) {
-      const memtotal = BigInt(/MemTotal:\s+(\d+)/.exec(proc('meminfo'))![1]!)
-      answer(null, { messages: [{ meminfo: { memtotal } }] })
-    },
-  })
-}
-
-function cpuOf(block: string): CPUInfo {
-  const value = (name: string) => new RegExp(`^${name}\\s*: (.*)$`, 'm').exec(block)?.[1] ?? ''
-  return CPUInfo.fromPartial({
-    processor: Number(value('processor')),
-    vendorId: value('vendor_id'),
-    cpuFamily: value('cpu family'),
-    model: value('model'),
-    modelName: value('model name'),
-    stepping: value('stepping'),
-    microcode: value('microcode'),
-    physicalId: value('physical id'),
-    coreId: value('core id'),
-    flags: value('flags').split(' '),
-    addressSizes: value('address sizes'),
-  })
+    } catch (error) {
+      if (respond) respond(error as Error)
+      else call.emit('error', error)
+    }
+  }
+  return Object.fromEntries(
+    Object.entries(methods).map(([name, method]) => [name, handle.bind(undefined, method)]),
+  ) as never
 }

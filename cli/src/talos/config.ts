@@ -2,7 +2,7 @@
 import type { KeyPairPem } from '@keelson/shared/pki'
 import { parse } from 'yaml'
 import { usageError } from '../errors/index.ts'
-import { asRecord, asTexts, textOf } from './spec.ts'
+import { asRecord, asTexts, type Spec, textOf } from './spec.ts'
 
 /** Port of Talos's machine API. */
 const PORT = 50_000
@@ -25,18 +25,7 @@ export interface TalosChoice {
 
 /** Selects one node from the text of a talosconfig. Throws INVALID_ARGUMENT with the cause. */
 export function readTalosConfig(text: string, { context, node }: TalosChoice = {}): TalosTarget {
-  const config = asRecord(parsed(text))
-  const contexts = asRecord(config.contexts)
-  const name = context ?? textOf(config, 'context') ?? ''
-  const names = Object.keys(contexts)
-  if (!Object.hasOwn(contexts, name))
-    throw usageError(
-      `the talosconfig has no context "${name}"`,
-      names.length === 0
-        ? 'the file defines no contexts'
-        : `available contexts: ${names.join(', ')}`,
-    )
-  const chosen = asRecord(contexts[name])
+  const { name, chosen } = contextOf(text, context)
   const pem = (key: string) => {
     const value = textOf(chosen, key)
     if (value === undefined) throw usageError(`context "${name}" of the talosconfig has no ${key}`)
@@ -64,6 +53,26 @@ export function readTalosConfig(text: string, { context, node }: TalosChoice = {
       privateKeyPem: pem('key').replaceAll('ED25519 PRIVATE KEY', 'PRIVATE KEY'),
     },
   }
+}
+
+/** The default nodes of a talosconfig's context. */
+export function readTalosNodes(text: string, context: string | undefined): readonly string[] {
+  return asTexts(contextOf(text, context).chosen.nodes)
+}
+
+function contextOf(text: string, context: string | undefined): { name: string; chosen: Spec } {
+  const config = asRecord(parsed(text))
+  const contexts = asRecord(config.contexts)
+  const name = context ?? textOf(config, 'context') ?? ''
+  const names = Object.keys(contexts)
+  if (!Object.hasOwn(contexts, name))
+    throw usageError(
+      `the talosconfig has no context "${name}"`,
+      names.length === 0
+        ? 'the file defines no contexts'
+        : `available contexts: ${names.join(', ')}`,
+    )
+  return { name, chosen: asRecord(contexts[name]) }
 }
 
 function parsed(text: string): unknown {

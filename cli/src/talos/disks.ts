@@ -15,7 +15,7 @@ import {
   type DiskTransport,
   type PhysicalDisk,
 } from '@keelson/shared/model'
-import type { TalosResource } from './client.ts'
+import type { TalosResource } from './connection.ts'
 import { asBoolean, asTexts, asWholeNumber, type Spec, textOf } from './spec.ts'
 import type { TalosView } from './view.ts'
 

@@ -1,8 +1,12 @@
-/**
- * Talos support: an API client, hardware reports from its data, and the agent's configuration
- * patch.
- */
+/** Talos support: an API client, hardware reports, images, configuration patches and reboots. */
 export * from './client.ts'
+export * from './cluster.ts'
 export * from './config.ts'
+export * from './connection.ts'
+export * from './images.ts'
 export * from './inventory.ts'
+export * from './machine.ts'
+export * from './merge.ts'
 export * from './patch.ts'
+export * from './restart.ts'
+export * from './versions.ts'

@@ -2,7 +2,7 @@
 import { compact } from '@keelson/shared/hardware'
 import type { LinkDuplex, LinkKind, NetworkLink, NicFacts } from '@keelson/shared/model'
 import { byName } from '@keelson/shared/model'
-import type { TalosResource } from './client.ts'
+import type { TalosResource } from './connection.ts'
 import { asBoolean, asWholeNumber, type Spec, textOf } from './spec.ts'
 import type { TalosView } from './view.ts'
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { type TalosRole, talosPatch } from './patch.ts'
+import { patchDocuments, type TalosRole, talosPatch } from './patch.ts'
+import { parseTalosVersion } from './versions.ts'
 
 describe('the patch of a Talos host', () => {
   const none: TalosRole = { kinds: [], replicated: false, coordinator: false }
@@ -16,7 +17,7 @@ describe('the patch of a Talos host', () => {
   }
 
   it.each<[Partial<TalosRole>, ReturnType<typeof needs>]>([
-    [{ kinds: ['FILE'] }, { extensions: [], modules: [], mounts: 1, filter: false }],
+    [{ kinds: ['FILE'] }, { extensions: [], modules: [], mounts: 1, filter: true }],
     [
       { kinds: ['LVM_THIN'], replicated: true },
       {
@@ -49,6 +50,20 @@ describe('the patch for a bundle', () => {
         ],
       },
     })
+  })
+
+  it('avoids the fields that conflict with the documents of Talos 1.14', () => {
+    const patch = talosPatch({ ...role, components: ['cilium'] })
+    const [first, ...rest] = patchDocuments(patch, parseTalosVersion('1.14.0'), 'installer')
+    expect(first).toEqual({
+      machine: { files: patch.machine.files },
+      cluster: { proxy: { disabled: true } },
+    })
+    expect(rest).toMatchObject([
+      { kind: 'UnattendedInstallConfig', installer: { image: 'installer' } },
+      { kind: 'KubeFlannelCNIConfig', $patch: 'delete' },
+      { kind: 'KubeProxyConfig', $patch: 'delete' },
+    ])
   })
 
   it('keeps the network of a cluster whose bundle has no CNI plugin', () => {

@@ -1,5 +1,6 @@
 /** Builds the Talos machine configuration patch that the agent needs. */
 import type { StoragePoolKind } from '@keelson/shared/model'
+import type { TalosVersion } from './versions.ts'
 
 /** A node's role. */
 export interface TalosRole {
@@ -36,7 +37,8 @@ devices {
 }
 `
 
-const LVM_FILE = {
+/** Replaces Talos' LVM configuration. */
+export const LVM_FILE = {
   path: '/etc/lvm/lvm.conf',
   op: 'overwrite',
   permissions: 0o644,
@@ -68,8 +70,8 @@ export function talosPatch({
   if (has('LVM_THIN')) modules.push({ name: 'dm_thin_pool' })
   if (isZfs) modules.push({ name: 'zfs' })
   if (components.includes('kubeovn')) modules.push({ name: 'openvswitch' })
-  const files: object[] = []
-  if (has('LVM', 'LVM_THIN')) files.push(LVM_FILE)
+  // Talos activates the volume groups that it finds in volumes of any pool kind.
+  const files: object[] = [LVM_FILE]
   if (components.includes('kubevirt-cdi')) files.push(CONTAINERD_FILE)
   const hasCilium = components.includes('cilium')
   const directories = ['/var/lib/keelson-agent']
@@ -88,7 +90,7 @@ export function talosPatch({
           options: ['bind', 'rshared', 'rw'],
         })),
       },
-      ...(files.length > 0 && { files }),
+      files,
       ...(components.includes('opensearch-operator') && {
         sysctls: { 'vm.max_map_count': '262144' },
       }),
@@ -100,4 +102,25 @@ export function talosPatch({
       },
     }),
   }
+}
+
+/** The documents of a patch for a configuration that `talosctl gen config` makes for `version`. */
+export function patchDocuments(
+  { cluster, machine }: TalosPatch,
+  version: TalosVersion,
+  image: string,
+): readonly object[] {
+  if (version.minor < 14)
+    return [{ machine: { ...machine, install: { image } }, ...(cluster && { cluster }) }]
+  // From 1.14, these settings have their own documents. KubeletConfig has no extra mounts, which
+  // a hostPath volume needs only with a subPath.
+  const { kubelet: _, ...rest } = machine
+  const apiVersion = 'v1alpha1'
+  return [
+    // Workers reject a KubeProxyConfig, so the older field disables kube-proxy.
+    { machine: rest, ...(cluster?.proxy ? { cluster: { proxy: cluster.proxy } } : {}) },
+    { apiVersion, kind: 'UnattendedInstallConfig', installer: { image } },
+    ...(cluster?.network ? [{ apiVersion, kind: 'KubeFlannelCNIConfig', $patch: 'delete' }] : []),
+    ...(cluster?.proxy ? [{ apiVersion, kind: 'KubeProxyConfig', $patch: 'delete' }] : []),
+  ]
 }

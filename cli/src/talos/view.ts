@@ -1,5 +1,6 @@
 /** The interface through which the inventory section builders read Talos responses. */
-import type { ResourceName, TalosResource, TalosResponses } from './client.ts'
+import type { ResourceName, TalosResponses } from './client.ts'
+import type { TalosResource } from './connection.ts'
 
 /** What a section is made from. */
 export interface TalosView {

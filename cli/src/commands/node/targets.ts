@@ -2,7 +2,7 @@
 import { ListNodesRequest, type Node, NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { SshAddress } from '@keelson/shared/exec'
-import { RACK_LABEL } from '@keelson/shared/model'
+import { isTalos, RACK_LABEL } from '@keelson/shared/model'
 import { listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { parseSshAddress, readKnownHosts } from '../../ssh/index.ts'
@@ -17,6 +17,10 @@ export async function addressOfNode(session: Session, name: string): Promise<Ssh
   const known = (await readKnownHosts(session.terminal)).find(({ node }) => node === name)
   if (known) return parseSshAddress(known.ssh)
   const node = await findNode(await session.client(), name)
+  if (isTalos(node?.status?.os) && !node?.status?.simulated)
+    throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" runs Talos, which has no SSH`, {
+      details: ['upgrade or remove its agent through Kubernetes'],
+    })
   const address = node?.status?.address
   if (address) return { user: 'root', host: address, port: 22 }
   throw new KeelsonError('NOT_FOUND', `no SSH address is known for node "${name}"`, {

@@ -1,10 +1,12 @@
 /** `keelson talos hardware`: show the hardware of a Talos node that has no agent. */
-import { join, resolve } from 'node:path'
 import { hardwareInventoryCodec, hardwareInventoryToJson } from '@keelson/shared/codec'
-import { readText } from '../../files/index.ts'
 import { describe } from '../../output/index.ts'
-import { queryTalos, readTalosConfig, talosInventory } from '../../talos/index.ts'
-import type { Terminal } from '../../terminal/index.ts'
+import {
+  queryTalos,
+  readTalosConfig,
+  readTalosconfigFile,
+  talosInventory,
+} from '../../talos/index.ts'
 import { choices, defineVerb, text } from '../../verb/index.ts'
 import { describeHardware, SECTIONS } from '../node/hardware/index.ts'
 
@@ -30,8 +32,8 @@ export const hardware = defineVerb({
   ],
   async run({ flags, session }) {
     const { context, terminal, timeoutMs } = session
-    const path = talosconfigPath(flags.talosconfig, terminal)
-    const target = readTalosConfig(await readText(path), { context, node: flags.node })
+    const config = await readTalosconfigFile(session, flags.talosconfig)
+    const target = readTalosConfig(config, { context, node: flags.node })
     const startedAt = terminal.clock.now()
     const answers = await queryTalos(target, { timeoutMs, signal: terminal.signal })
     const whole = talosInventory(answers, { startedAt, collectedAt: terminal.clock.now() })
@@ -50,8 +52,3 @@ export const hardware = defineVerb({
     })
   },
 })
-
-function talosconfigPath(given: string | undefined, terminal: Terminal): string {
-  const { directory, env, homeDirectory } = terminal
-  return resolve(directory, given ?? env.TALOSCONFIG ?? join(homeDirectory, '.talos', 'config'))
-}

@@ -63,8 +63,16 @@ export interface Metadata {
 
 /** Content of a resource. */
 export interface Spec {
+  /** The content as a message of the resource's type. */
+  protoSpec: Buffer;
   /** The content as YAML, which needs no definition of each type. */
   yamlSpec: string;
+}
+
+/** The proto_spec of a machine configuration, whose yaml_spec differs between versions. */
+export interface MachineConfigSpec {
+  /** All YAML documents. */
+  yamlMarshalled: Buffer;
 }
 
 function createBaseListRequest(): ListRequest {
@@ -410,11 +418,14 @@ export const Metadata: MessageFns<Metadata> = {
 };
 
 function createBaseSpec(): Spec {
-  return { yamlSpec: "" };
+  return { protoSpec: Buffer.alloc(0), yamlSpec: "" };
 }
 
 export const Spec: MessageFns<Spec> = {
   encode(message: Spec, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.protoSpec.length !== 0) {
+      writer.uint32(10).bytes(message.protoSpec);
+    }
     if (message.yamlSpec !== "") {
       writer.uint32(18).string(message.yamlSpec);
     }
@@ -434,6 +445,14 @@ export const Spec: MessageFns<Spec> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.protoSpec = Buffer.from(reader.bytes());
+            continue;
+          }
           case 2: {
             if (tag !== 18) {
               break;
@@ -456,6 +475,11 @@ export const Spec: MessageFns<Spec> = {
 
   fromJSON(object: any): Spec {
     return {
+      protoSpec: isSet(object.protoSpec)
+        ? Buffer.from(bytesFromBase64(object.protoSpec))
+        : isSet(object.proto_spec)
+        ? Buffer.from(bytesFromBase64(object.proto_spec))
+        : Buffer.alloc(0),
       yamlSpec: isSet(object.yamlSpec)
         ? globalThis.String(object.yamlSpec)
         : isSet(object.yaml_spec)
@@ -466,6 +490,9 @@ export const Spec: MessageFns<Spec> = {
 
   toJSON(message: Spec): unknown {
     const obj: any = {};
+    if (message.protoSpec.length !== 0) {
+      obj.protoSpec = base64FromBytes(message.protoSpec);
+    }
     if (message.yamlSpec !== "") {
       obj.yamlSpec = message.yamlSpec;
     }
@@ -477,7 +504,81 @@ export const Spec: MessageFns<Spec> = {
   },
   fromPartial<I extends Exact<DeepPartial<Spec>, I>>(object: I): Spec {
     const message = createBaseSpec();
+    message.protoSpec = object.protoSpec ?? Buffer.alloc(0);
     message.yamlSpec = object.yamlSpec ?? "";
+    return message;
+  },
+};
+
+function createBaseMachineConfigSpec(): MachineConfigSpec {
+  return { yamlMarshalled: Buffer.alloc(0) };
+}
+
+export const MachineConfigSpec: MessageFns<MachineConfigSpec> = {
+  encode(message: MachineConfigSpec, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.yamlMarshalled.length !== 0) {
+      writer.uint32(10).bytes(message.yamlMarshalled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MachineConfigSpec {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMachineConfigSpec();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.yamlMarshalled = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MachineConfigSpec {
+    return {
+      yamlMarshalled: isSet(object.yamlMarshalled)
+        ? Buffer.from(bytesFromBase64(object.yamlMarshalled))
+        : isSet(object.yaml_marshalled)
+        ? Buffer.from(bytesFromBase64(object.yaml_marshalled))
+        : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: MachineConfigSpec): unknown {
+    const obj: any = {};
+    if (message.yamlMarshalled.length !== 0) {
+      obj.yamlMarshalled = base64FromBytes(message.yamlMarshalled);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<MachineConfigSpec>, I>>(base?: I): MachineConfigSpec {
+    return MachineConfigSpec.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MachineConfigSpec>, I>>(object: I): MachineConfigSpec {
+    const message = createBaseMachineConfigSpec();
+    message.yamlMarshalled = object.yamlMarshalled ?? Buffer.alloc(0);
     return message;
   },
 };
@@ -513,6 +614,14 @@ export const StateClient = makeGenericClientConstructor(StateService, "cosi.reso
   service: typeof StateService;
   serviceName: string;
 };
+
+function bytesFromBase64(b64: string): Uint8Array {
+  return Uint8Array.from(globalThis.Buffer.from(b64, "base64"));
+}
+
+function base64FromBytes(arr: Uint8Array): string {
+  return globalThis.Buffer.from(arr).toString("base64");
+}
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 

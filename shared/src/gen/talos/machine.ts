@@ -11,7 +11,9 @@ import {
   type ChannelCredentials,
   Client,
   type ClientOptions,
+  type ClientReadableStream,
   type ClientUnaryCall,
+  type handleServerStreamingCall,
   type handleUnaryCall,
   makeGenericClientConstructor,
   type Metadata as Metadata1,
@@ -25,9 +27,97 @@ export const protobufPackage = "machine";
 export const protobufFileName = "talos/machine.proto";
 
 /**
- * The part of Talos's machine API that `keelson talos` reads. Names and numbers are those of the
+ * The part of Talos's machine API that `keelson talos` uses. Names and numbers are those of the
  * published protocol; the definition is ours.
  */
+
+/** When a configuration takes effect. */
+export const ApplyMode = {
+  /** REBOOT - After an immediate reboot. */
+  REBOOT: 0,
+  /** STAGED - At the next boot. */
+  STAGED: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type ApplyMode = typeof ApplyMode[keyof typeof ApplyMode];
+
+export namespace ApplyMode {
+  export type REBOOT = typeof ApplyMode.REBOOT;
+  export type STAGED = typeof ApplyMode.STAGED;
+  export type UNRECOGNIZED = typeof ApplyMode.UNRECOGNIZED;
+}
+
+export function applyModeFromJSON(object: any): ApplyMode {
+  switch (object) {
+    case 0:
+    case "REBOOT":
+      return ApplyMode.REBOOT;
+    case 3:
+    case "STAGED":
+      return ApplyMode.STAGED;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return ApplyMode.UNRECOGNIZED;
+  }
+}
+
+export function applyModeToJSON(object: ApplyMode): string {
+  switch (object) {
+    case ApplyMode.REBOOT:
+      return "REBOOT";
+    case ApplyMode.STAGED:
+      return "STAGED";
+    case ApplyMode.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** An image store. */
+export const ContainerdNamespace = {
+  /** NS_UNKNOWN - Not set. */
+  NS_UNKNOWN: 0,
+  /** NS_SYSTEM - The images of Talos itself. */
+  NS_SYSTEM: 1,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type ContainerdNamespace = typeof ContainerdNamespace[keyof typeof ContainerdNamespace];
+
+export namespace ContainerdNamespace {
+  export type NS_UNKNOWN = typeof ContainerdNamespace.NS_UNKNOWN;
+  export type NS_SYSTEM = typeof ContainerdNamespace.NS_SYSTEM;
+  export type UNRECOGNIZED = typeof ContainerdNamespace.UNRECOGNIZED;
+}
+
+export function containerdNamespaceFromJSON(object: any): ContainerdNamespace {
+  switch (object) {
+    case 0:
+    case "NS_UNKNOWN":
+      return ContainerdNamespace.NS_UNKNOWN;
+    case 1:
+    case "NS_SYSTEM":
+      return ContainerdNamespace.NS_SYSTEM;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return ContainerdNamespace.UNRECOGNIZED;
+  }
+}
+
+export function containerdNamespaceToJSON(object: ContainerdNamespace): string {
+  switch (object) {
+    case ContainerdNamespace.NS_UNKNOWN:
+      return "NS_UNKNOWN";
+    case ContainerdNamespace.NS_SYSTEM:
+      return "NS_SYSTEM";
+    case ContainerdNamespace.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
 
 /** Answers of the hosts that were asked. */
 export interface CPUInfoResponse {
@@ -83,6 +173,104 @@ export interface Memory {
 export interface MemInfo {
   /** Usable memory, in KiB. */
   memtotal: bigint;
+}
+
+/** Response of Version. */
+export interface VersionResponse {
+  /** One for each node that was asked. */
+  messages: Version[];
+}
+
+/** The version and platform of one node. */
+export interface Version {
+  /** The release. */
+  version:
+    | VersionInfo
+    | undefined;
+  /** The platform. */
+  platform: PlatformInfo | undefined;
+}
+
+/** A Talos release. */
+export interface VersionInfo {
+  /** Such as "v1.13.9". */
+  tag: string;
+}
+
+/** A Talos platform. */
+export interface PlatformInfo {
+  /** Such as "metal". */
+  name: string;
+}
+
+/** Request of List. */
+export interface ListFilesRequest {
+  /** Absolute path. */
+  root: string;
+}
+
+/** A file or directory. */
+export interface FileInfo {
+  /** Absolute path. */
+  name: string;
+}
+
+/** Request of Read. */
+export interface ReadRequest {
+  /** Absolute path. */
+  path: string;
+}
+
+/** A chunk of a file. */
+export interface FileData {
+  /** Its content. */
+  bytes: Buffer;
+}
+
+/** Response of EtcdMemberList. */
+export interface EtcdMemberListResponse {
+  /** One for each node that was asked. */
+  messages: EtcdMembers[];
+}
+
+/** The members that one node knows. */
+export interface EtcdMembers {
+  /** Voters and learners. */
+  members: EtcdMember[];
+}
+
+/** An etcd member. */
+export interface EtcdMember {
+  /** Host name of its node. */
+  hostname: string;
+  /** Such as "https://10.0.0.5:2380". */
+  peerUrls: string[];
+  /** Whether it has no vote. */
+  isLearner: boolean;
+}
+
+/** Request of ApplyConfiguration. */
+export interface ApplyConfigurationRequest {
+  /** All YAML documents. */
+  data: Buffer;
+  /** When it takes effect. */
+  mode: ApplyMode;
+  /** Only validate. */
+  dryRun: boolean;
+}
+
+/** Request of ImagePull. */
+export interface ImagePullRequest {
+  /** Where to store the image. */
+  namespace: ContainerdNamespace;
+  /** Its name and tag. */
+  reference: string;
+}
+
+/** Request of Upgrade. */
+export interface UpgradeRequest {
+  /** The installer image. */
+  image: string;
 }
 
 function createBaseCPUInfoResponse(): CPUInfoResponse {
@@ -702,6 +890,1072 @@ export const MemInfo: MessageFns<MemInfo> = {
   },
 };
 
+function createBaseVersionResponse(): VersionResponse {
+  return { messages: [] };
+}
+
+export const VersionResponse: MessageFns<VersionResponse> = {
+  encode(message: VersionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.messages) {
+      Version.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.messages.push(Version.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): VersionResponse {
+    return {
+      messages: globalThis.Array.isArray(object?.messages) ? object.messages.map((e: any) => Version.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: VersionResponse): unknown {
+    const obj: any = {};
+    if (message.messages?.length) {
+      obj.messages = message.messages.map((e) => Version.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<VersionResponse>, I>>(base?: I): VersionResponse {
+    return VersionResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VersionResponse>, I>>(object: I): VersionResponse {
+    const message = createBaseVersionResponse();
+    message.messages = object.messages?.map((e) => Version.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseVersion(): Version {
+  return { version: undefined, platform: undefined };
+}
+
+export const Version: MessageFns<Version> = {
+  encode(message: Version, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.version !== undefined) {
+      VersionInfo.encode(message.version, writer.uint32(18).fork()).join();
+    }
+    if (message.platform !== undefined) {
+      PlatformInfo.encode(message.platform, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Version {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = VersionInfo.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.platform = PlatformInfo.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Version {
+    return {
+      version: isSet(object.version) ? VersionInfo.fromJSON(object.version) : undefined,
+      platform: isSet(object.platform) ? PlatformInfo.fromJSON(object.platform) : undefined,
+    };
+  },
+
+  toJSON(message: Version): unknown {
+    const obj: any = {};
+    if (message.version !== undefined) {
+      obj.version = VersionInfo.toJSON(message.version);
+    }
+    if (message.platform !== undefined) {
+      obj.platform = PlatformInfo.toJSON(message.platform);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<Version>, I>>(base?: I): Version {
+    return Version.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Version>, I>>(object: I): Version {
+    const message = createBaseVersion();
+    message.version = (object.version !== undefined && object.version !== null)
+      ? VersionInfo.fromPartial(object.version)
+      : undefined;
+    message.platform = (object.platform !== undefined && object.platform !== null)
+      ? PlatformInfo.fromPartial(object.platform)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseVersionInfo(): VersionInfo {
+  return { tag: "" };
+}
+
+export const VersionInfo: MessageFns<VersionInfo> = {
+  encode(message: VersionInfo, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tag !== "") {
+      writer.uint32(10).string(message.tag);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionInfo {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersionInfo();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tag = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): VersionInfo {
+    return { tag: isSet(object.tag) ? globalThis.String(object.tag) : "" };
+  },
+
+  toJSON(message: VersionInfo): unknown {
+    const obj: any = {};
+    if (message.tag !== "") {
+      obj.tag = message.tag;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<VersionInfo>, I>>(base?: I): VersionInfo {
+    return VersionInfo.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VersionInfo>, I>>(object: I): VersionInfo {
+    const message = createBaseVersionInfo();
+    message.tag = object.tag ?? "";
+    return message;
+  },
+};
+
+function createBasePlatformInfo(): PlatformInfo {
+  return { name: "" };
+}
+
+export const PlatformInfo: MessageFns<PlatformInfo> = {
+  encode(message: PlatformInfo, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlatformInfo {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlatformInfo();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PlatformInfo {
+    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+  },
+
+  toJSON(message: PlatformInfo): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<PlatformInfo>, I>>(base?: I): PlatformInfo {
+    return PlatformInfo.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlatformInfo>, I>>(object: I): PlatformInfo {
+    const message = createBasePlatformInfo();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseListFilesRequest(): ListFilesRequest {
+  return { root: "" };
+}
+
+export const ListFilesRequest: MessageFns<ListFilesRequest> = {
+  encode(message: ListFilesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.root !== "") {
+      writer.uint32(10).string(message.root);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListFilesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListFilesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.root = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListFilesRequest {
+    return { root: isSet(object.root) ? globalThis.String(object.root) : "" };
+  },
+
+  toJSON(message: ListFilesRequest): unknown {
+    const obj: any = {};
+    if (message.root !== "") {
+      obj.root = message.root;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ListFilesRequest>, I>>(base?: I): ListFilesRequest {
+    return ListFilesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListFilesRequest>, I>>(object: I): ListFilesRequest {
+    const message = createBaseListFilesRequest();
+    message.root = object.root ?? "";
+    return message;
+  },
+};
+
+function createBaseFileInfo(): FileInfo {
+  return { name: "" };
+}
+
+export const FileInfo: MessageFns<FileInfo> = {
+  encode(message: FileInfo, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileInfo {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileInfo();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): FileInfo {
+    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+  },
+
+  toJSON(message: FileInfo): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<FileInfo>, I>>(base?: I): FileInfo {
+    return FileInfo.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FileInfo>, I>>(object: I): FileInfo {
+    const message = createBaseFileInfo();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseReadRequest(): ReadRequest {
+  return { path: "" };
+}
+
+export const ReadRequest: MessageFns<ReadRequest> = {
+  encode(message: ReadRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReadRequest {
+    return { path: isSet(object.path) ? globalThis.String(object.path) : "" };
+  },
+
+  toJSON(message: ReadRequest): unknown {
+    const obj: any = {};
+    if (message.path !== "") {
+      obj.path = message.path;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReadRequest>, I>>(base?: I): ReadRequest {
+    return ReadRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReadRequest>, I>>(object: I): ReadRequest {
+    const message = createBaseReadRequest();
+    message.path = object.path ?? "";
+    return message;
+  },
+};
+
+function createBaseFileData(): FileData {
+  return { bytes: Buffer.alloc(0) };
+}
+
+export const FileData: MessageFns<FileData> = {
+  encode(message: FileData, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.bytes.length !== 0) {
+      writer.uint32(18).bytes(message.bytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileData {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileData();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.bytes = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): FileData {
+    return { bytes: isSet(object.bytes) ? Buffer.from(bytesFromBase64(object.bytes)) : Buffer.alloc(0) };
+  },
+
+  toJSON(message: FileData): unknown {
+    const obj: any = {};
+    if (message.bytes.length !== 0) {
+      obj.bytes = base64FromBytes(message.bytes);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<FileData>, I>>(base?: I): FileData {
+    return FileData.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FileData>, I>>(object: I): FileData {
+    const message = createBaseFileData();
+    message.bytes = object.bytes ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseEtcdMemberListResponse(): EtcdMemberListResponse {
+  return { messages: [] };
+}
+
+export const EtcdMemberListResponse: MessageFns<EtcdMemberListResponse> = {
+  encode(message: EtcdMemberListResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.messages) {
+      EtcdMembers.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EtcdMemberListResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEtcdMemberListResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.messages.push(EtcdMembers.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): EtcdMemberListResponse {
+    return {
+      messages: globalThis.Array.isArray(object?.messages)
+        ? object.messages.map((e: any) => EtcdMembers.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: EtcdMemberListResponse): unknown {
+    const obj: any = {};
+    if (message.messages?.length) {
+      obj.messages = message.messages.map((e) => EtcdMembers.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<EtcdMemberListResponse>, I>>(base?: I): EtcdMemberListResponse {
+    return EtcdMemberListResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EtcdMemberListResponse>, I>>(object: I): EtcdMemberListResponse {
+    const message = createBaseEtcdMemberListResponse();
+    message.messages = object.messages?.map((e) => EtcdMembers.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseEtcdMembers(): EtcdMembers {
+  return { members: [] };
+}
+
+export const EtcdMembers: MessageFns<EtcdMembers> = {
+  encode(message: EtcdMembers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.members) {
+      EtcdMember.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EtcdMembers {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEtcdMembers();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.members.push(EtcdMember.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): EtcdMembers {
+    return {
+      members: globalThis.Array.isArray(object?.members) ? object.members.map((e: any) => EtcdMember.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: EtcdMembers): unknown {
+    const obj: any = {};
+    if (message.members?.length) {
+      obj.members = message.members.map((e) => EtcdMember.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<EtcdMembers>, I>>(base?: I): EtcdMembers {
+    return EtcdMembers.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EtcdMembers>, I>>(object: I): EtcdMembers {
+    const message = createBaseEtcdMembers();
+    message.members = object.members?.map((e) => EtcdMember.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseEtcdMember(): EtcdMember {
+  return { hostname: "", peerUrls: [], isLearner: false };
+}
+
+export const EtcdMember: MessageFns<EtcdMember> = {
+  encode(message: EtcdMember, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.hostname !== "") {
+      writer.uint32(26).string(message.hostname);
+    }
+    for (const v of message.peerUrls) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.isLearner !== false) {
+      writer.uint32(48).bool(message.isLearner);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EtcdMember {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEtcdMember();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.hostname = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.peerUrls.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.isLearner = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): EtcdMember {
+    return {
+      hostname: isSet(object.hostname) ? globalThis.String(object.hostname) : "",
+      peerUrls: globalThis.Array.isArray(object?.peerUrls)
+        ? object.peerUrls.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.peer_urls)
+        ? object.peer_urls.map((e: any) => globalThis.String(e))
+        : [],
+      isLearner: isSet(object.isLearner)
+        ? globalThis.Boolean(object.isLearner)
+        : isSet(object.is_learner)
+        ? globalThis.Boolean(object.is_learner)
+        : false,
+    };
+  },
+
+  toJSON(message: EtcdMember): unknown {
+    const obj: any = {};
+    if (message.hostname !== "") {
+      obj.hostname = message.hostname;
+    }
+    if (message.peerUrls?.length) {
+      obj.peerUrls = message.peerUrls;
+    }
+    if (message.isLearner !== false) {
+      obj.isLearner = message.isLearner;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<EtcdMember>, I>>(base?: I): EtcdMember {
+    return EtcdMember.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EtcdMember>, I>>(object: I): EtcdMember {
+    const message = createBaseEtcdMember();
+    message.hostname = object.hostname ?? "";
+    message.peerUrls = object.peerUrls?.map((e) => e) || [];
+    message.isLearner = object.isLearner ?? false;
+    return message;
+  },
+};
+
+function createBaseApplyConfigurationRequest(): ApplyConfigurationRequest {
+  return { data: Buffer.alloc(0), mode: 0, dryRun: false };
+}
+
+export const ApplyConfigurationRequest: MessageFns<ApplyConfigurationRequest> = {
+  encode(message: ApplyConfigurationRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.data.length !== 0) {
+      writer.uint32(10).bytes(message.data);
+    }
+    if (message.mode !== 0) {
+      writer.uint32(32).int32(message.mode);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(40).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ApplyConfigurationRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseApplyConfigurationRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.data = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.mode = reader.int32() as any;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ApplyConfigurationRequest {
+    return {
+      data: isSet(object.data) ? Buffer.from(bytesFromBase64(object.data)) : Buffer.alloc(0),
+      mode: isSet(object.mode) ? applyModeFromJSON(object.mode) : 0,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: ApplyConfigurationRequest): unknown {
+    const obj: any = {};
+    if (message.data.length !== 0) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.mode !== 0) {
+      obj.mode = applyModeToJSON(message.mode);
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ApplyConfigurationRequest>, I>>(base?: I): ApplyConfigurationRequest {
+    return ApplyConfigurationRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ApplyConfigurationRequest>, I>>(object: I): ApplyConfigurationRequest {
+    const message = createBaseApplyConfigurationRequest();
+    message.data = object.data ?? Buffer.alloc(0);
+    message.mode = object.mode ?? 0;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseImagePullRequest(): ImagePullRequest {
+  return { namespace: 0, reference: "" };
+}
+
+export const ImagePullRequest: MessageFns<ImagePullRequest> = {
+  encode(message: ImagePullRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.namespace !== 0) {
+      writer.uint32(8).int32(message.namespace);
+    }
+    if (message.reference !== "") {
+      writer.uint32(18).string(message.reference);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImagePullRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImagePullRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.namespace = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reference = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ImagePullRequest {
+    return {
+      namespace: isSet(object.namespace) ? containerdNamespaceFromJSON(object.namespace) : 0,
+      reference: isSet(object.reference) ? globalThis.String(object.reference) : "",
+    };
+  },
+
+  toJSON(message: ImagePullRequest): unknown {
+    const obj: any = {};
+    if (message.namespace !== 0) {
+      obj.namespace = containerdNamespaceToJSON(message.namespace);
+    }
+    if (message.reference !== "") {
+      obj.reference = message.reference;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ImagePullRequest>, I>>(base?: I): ImagePullRequest {
+    return ImagePullRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ImagePullRequest>, I>>(object: I): ImagePullRequest {
+    const message = createBaseImagePullRequest();
+    message.namespace = object.namespace ?? 0;
+    message.reference = object.reference ?? "";
+    return message;
+  },
+};
+
+function createBaseUpgradeRequest(): UpgradeRequest {
+  return { image: "" };
+}
+
+export const UpgradeRequest: MessageFns<UpgradeRequest> = {
+  encode(message: UpgradeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.image !== "") {
+      writer.uint32(10).string(message.image);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpgradeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpgradeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.image = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UpgradeRequest {
+    return { image: isSet(object.image) ? globalThis.String(object.image) : "" };
+  },
+
+  toJSON(message: UpgradeRequest): unknown {
+    const obj: any = {};
+    if (message.image !== "") {
+      obj.image = message.image;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UpgradeRequest>, I>>(base?: I): UpgradeRequest {
+    return UpgradeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UpgradeRequest>, I>>(object: I): UpgradeRequest {
+    const message = createBaseUpgradeRequest();
+    message.image = object.image ?? "";
+    return message;
+  },
+};
+
 /** What a host tells outside of its resources. */
 export type MachineServiceService = typeof MachineServiceService;
 export const MachineServiceService = {
@@ -725,6 +1979,88 @@ export const MachineServiceService = {
     responseSerialize: (value: MemoryResponse): Buffer => Buffer.from(MemoryResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): MemoryResponse => MemoryResponse.decode(value),
   },
+  /** The running version. */
+  version: {
+    path: "/machine.MachineService/Version" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Empty => Empty.decode(value),
+    responseSerialize: (value: VersionResponse): Buffer => Buffer.from(VersionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): VersionResponse => VersionResponse.decode(value),
+  },
+  /** Lists a file or directory. */
+  list: {
+    path: "/machine.MachineService/List" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ListFilesRequest): Buffer => Buffer.from(ListFilesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListFilesRequest => ListFilesRequest.decode(value),
+    responseSerialize: (value: FileInfo): Buffer => Buffer.from(FileInfo.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FileInfo => FileInfo.decode(value),
+  },
+  /** Reads a file. */
+  read: {
+    path: "/machine.MachineService/Read" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ReadRequest): Buffer => Buffer.from(ReadRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadRequest => ReadRequest.decode(value),
+    responseSerialize: (value: FileData): Buffer => Buffer.from(FileData.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FileData => FileData.decode(value),
+  },
+  /** Lists the members of Kubernetes' etcd. */
+  etcdMemberList: {
+    path: "/machine.MachineService/EtcdMemberList" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Empty => Empty.decode(value),
+    responseSerialize: (value: EtcdMemberListResponse): Buffer =>
+      Buffer.from(EtcdMemberListResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EtcdMemberListResponse => EtcdMemberListResponse.decode(value),
+  },
+  /** Validates and stores a whole machine configuration. */
+  applyConfiguration: {
+    path: "/machine.MachineService/ApplyConfiguration" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ApplyConfigurationRequest): Buffer =>
+      Buffer.from(ApplyConfigurationRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ApplyConfigurationRequest => ApplyConfigurationRequest.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
+  /** Pulls a container image. */
+  imagePull: {
+    path: "/machine.MachineService/ImagePull" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ImagePullRequest): Buffer => Buffer.from(ImagePullRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ImagePullRequest => ImagePullRequest.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
+  /** Starts a graceful reboot. */
+  reboot: {
+    path: "/machine.MachineService/Reboot" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Empty => Empty.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
+  /** Starts an upgrade, which ends with a reboot. Talos plans to remove this method in 1.18. */
+  upgrade: {
+    path: "/machine.MachineService/Upgrade" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UpgradeRequest): Buffer => Buffer.from(UpgradeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UpgradeRequest => UpgradeRequest.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
 } as const;
 
 export interface MachineServiceServer extends UntypedServiceImplementation {
@@ -732,6 +2068,22 @@ export interface MachineServiceServer extends UntypedServiceImplementation {
   cpuInfo: handleUnaryCall<Empty, CPUInfoResponse>;
   /** Memory as the kernel counts it. */
   memory: handleUnaryCall<Empty, MemoryResponse>;
+  /** The running version. */
+  version: handleUnaryCall<Empty, VersionResponse>;
+  /** Lists a file or directory. */
+  list: handleServerStreamingCall<ListFilesRequest, FileInfo>;
+  /** Reads a file. */
+  read: handleServerStreamingCall<ReadRequest, FileData>;
+  /** Lists the members of Kubernetes' etcd. */
+  etcdMemberList: handleUnaryCall<Empty, EtcdMemberListResponse>;
+  /** Validates and stores a whole machine configuration. */
+  applyConfiguration: handleUnaryCall<ApplyConfigurationRequest, Empty>;
+  /** Pulls a container image. */
+  imagePull: handleUnaryCall<ImagePullRequest, Empty>;
+  /** Starts a graceful reboot. */
+  reboot: handleUnaryCall<Empty, Empty>;
+  /** Starts an upgrade, which ends with a reboot. Talos plans to remove this method in 1.18. */
+  upgrade: handleUnaryCall<UpgradeRequest, Empty>;
 }
 
 export interface MachineServiceClient extends Client {
@@ -761,6 +2113,99 @@ export interface MachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: MemoryResponse) => void,
   ): ClientUnaryCall;
+  /** The running version. */
+  version(request: Empty, callback: (error: ServiceError | null, response: VersionResponse) => void): ClientUnaryCall;
+  version(
+    request: Empty,
+    metadata: Metadata1,
+    callback: (error: ServiceError | null, response: VersionResponse) => void,
+  ): ClientUnaryCall;
+  version(
+    request: Empty,
+    metadata: Metadata1,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: VersionResponse) => void,
+  ): ClientUnaryCall;
+  /** Lists a file or directory. */
+  list(request: ListFilesRequest, options?: Partial<CallOptions>): ClientReadableStream<FileInfo>;
+  list(request: ListFilesRequest, metadata?: Metadata1, options?: Partial<CallOptions>): ClientReadableStream<FileInfo>;
+  /** Reads a file. */
+  read(request: ReadRequest, options?: Partial<CallOptions>): ClientReadableStream<FileData>;
+  read(request: ReadRequest, metadata?: Metadata1, options?: Partial<CallOptions>): ClientReadableStream<FileData>;
+  /** Lists the members of Kubernetes' etcd. */
+  etcdMemberList(
+    request: Empty,
+    callback: (error: ServiceError | null, response: EtcdMemberListResponse) => void,
+  ): ClientUnaryCall;
+  etcdMemberList(
+    request: Empty,
+    metadata: Metadata1,
+    callback: (error: ServiceError | null, response: EtcdMemberListResponse) => void,
+  ): ClientUnaryCall;
+  etcdMemberList(
+    request: Empty,
+    metadata: Metadata1,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: EtcdMemberListResponse) => void,
+  ): ClientUnaryCall;
+  /** Validates and stores a whole machine configuration. */
+  applyConfiguration(
+    request: ApplyConfigurationRequest,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  applyConfiguration(
+    request: ApplyConfigurationRequest,
+    metadata: Metadata1,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  applyConfiguration(
+    request: ApplyConfigurationRequest,
+    metadata: Metadata1,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  /** Pulls a container image. */
+  imagePull(
+    request: ImagePullRequest,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  imagePull(
+    request: ImagePullRequest,
+    metadata: Metadata1,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  imagePull(
+    request: ImagePullRequest,
+    metadata: Metadata1,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  /** Starts a graceful reboot. */
+  reboot(request: Empty, callback: (error: ServiceError | null, response: Empty) => void): ClientUnaryCall;
+  reboot(
+    request: Empty,
+    metadata: Metadata1,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  reboot(
+    request: Empty,
+    metadata: Metadata1,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  /** Starts an upgrade, which ends with a reboot. Talos plans to remove this method in 1.18. */
+  upgrade(request: UpgradeRequest, callback: (error: ServiceError | null, response: Empty) => void): ClientUnaryCall;
+  upgrade(
+    request: UpgradeRequest,
+    metadata: Metadata1,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  upgrade(
+    request: UpgradeRequest,
+    metadata: Metadata1,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
 }
 
 export const MachineServiceClient = makeGenericClientConstructor(
@@ -771,6 +2216,14 @@ export const MachineServiceClient = makeGenericClientConstructor(
   service: typeof MachineServiceService;
   serviceName: string;
 };
+
+function bytesFromBase64(b64: string): Uint8Array {
+  return Uint8Array.from(globalThis.Buffer.from(b64, "base64"));
+}
+
+function base64FromBytes(arr: Uint8Array): string {
+  return globalThis.Buffer.from(arr).toString("base64");
+}
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 

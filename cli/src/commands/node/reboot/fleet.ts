@@ -47,12 +47,16 @@ export interface FleetOptions {
     bootId: string,
     whyNot: () => Promise<readonly string[]>,
   ): Promise<readonly string[]>
+  /** What a rebooted node's operating system still lacks; empty for nothing. */
+  pending?(node: string): Promise<string>
 }
 
 /** The nodes for `rebootAll`. */
 export interface ClusterFleet extends Fleet {
   /** Removes the markers of finished nodes, once no other command needs them. */
   forget(nodes: readonly string[]): Promise<void>
+  /** Has a node reboot again, although an interrupted command has rebooted it. */
+  repeat(node: string): Promise<void>
 }
 
 /** Creates a fleet that tracks the previously ready volumes and the drain operations. */
@@ -61,6 +65,7 @@ export function createFleet({
   clock,
   isDraining,
   moveVms,
+  pending,
   restart,
 }: FleetOptions): ClusterFleet {
   const { checkReboot } = NodeServiceService
@@ -111,7 +116,8 @@ export function createFleet({
       watch = watchHealth(client, name, before)
       watches.set(name, watch)
     }
-    return (await watch()).problem
+    const { problem } = await watch()
+    return (await pending?.(name)) || problem
   }
 
   return {
@@ -166,6 +172,11 @@ export function createFleet({
       if (mark.duty === 'uncordon')
         await client.call(NodeServiceService.restoreNode, { name, dryRun: false })
       await update(name, mark.bootId === bootId ? undefined : { ...mark, duty: 'done' })
+    },
+
+    async repeat(name) {
+      const { bootId, mark } = await find(name)
+      if (mark) await update(name, mark.duty === 'done' ? undefined : { ...mark, bootId })
     },
 
     async forget(nodes) {

@@ -1,0 +1,39 @@
+/** Compares the programs that the agent can call with the packages in its container image. */
+import { globSync, readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { PACKAGE_OF } from '../../shared/src/exec/tools.ts'
+
+/** In every Debian image. */
+const ESSENTIAL = ['coreutils', 'gzip', 'util-linux']
+/** For the features that the Talos page lists as unavailable. */
+const OMITTED = {
+  'libvirt VMs': ['libvirt-clients', 'swtpm-tools'],
+  'Keelson networks': ['openvswitch-common', 'openvswitch-switch', 'ovn-central', 'ovn-host'],
+  LLDP: ['lldpd'],
+  'Power fencing': ['fence-agents'],
+}
+const CALL =
+  /(?:\bfile: |(?:find|require|lackOf)Tool\(|\[(?='(?:lv|vg|pv)[a-z]{4,}'))'([\w./-]+)'(?! \|)/g
+
+it('knows the package of every program that the agent names in a call', () => {
+  const sources = globSync(['agent/src/**/*.ts', 'shared/src/{exec,restic}/*.ts']).filter(
+    (path) => !/test|fixture|conformance/.test(path),
+  )
+  const programs = new Set(
+    sources.flatMap((path) =>
+      [...readFileSync(path, 'utf8').matchAll(CALL)].map(([, name]) => name!),
+    ),
+  )
+  expect([...programs]).toEqual(expect.arrayContaining(['cryptsetup', 'lvcreate', 'qemu-img']))
+  expect([...programs].filter((name) => !PACKAGE_OF.has(name))).toEqual([])
+})
+
+it('installs those packages, except for the features that the manual rules out', () => {
+  const recipe = readFileSync('deploy/image/Containerfile', 'utf8')
+  const installed = /AS agent.*?apt-get install ([^&]*)/s.exec(recipe)![1]!.split(/\s+/)
+  const present = [...ESSENTIAL, ...installed]
+  const missing = new Set([...PACKAGE_OF.values()].filter((name) => !present.includes(name)))
+  expect(missing).toEqual(new Set(Object.values(OMITTED).flat()))
+  const page = readFileSync('docs/how-to/cluster/talos.md', 'utf8')
+  for (const feature of Object.keys(OMITTED)) expect(page).toContain(`| ${feature}`)
+})
