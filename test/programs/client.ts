@@ -1,6 +1,6 @@
 /** A plain grpc-js client: no retries, no wrappers, so that what is measured is the server. */
 import * as grpc from '@grpc/grpc-js'
-import type { UnaryMethod } from '@keelson/shared/grpc'
+import { LEADER_ONLY_HEADER, type UnaryMethod } from '@keelson/shared/grpc'
 
 /** Calls one server. */
 export interface PlainClient {
@@ -20,6 +20,8 @@ export function connect(server: string, authority: string, token?: string): Plai
     'grpc.ssl_target_name_override': 'localhost',
   })
   const metadata = new grpc.Metadata()
+  // The scale benchmark tells the leader from the standbys by their refusal.
+  metadata.set(LEADER_ONLY_HEADER, 'yes')
   if (token !== undefined) metadata.set('authorization', `Bearer ${token}`)
   return {
     call: (method, request) =>
