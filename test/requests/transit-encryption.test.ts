@@ -131,13 +131,18 @@ it('pauses the rollout while a key is revoked', async () => {
 it.each<[string, Partial<Hello>]>([
   ['agent is too old', { capabilities: [] }],
   ['not a routable IPv4', { replication: { ...drbdOf('n2', 9), address: '2001:db8::2' } }],
-  ['not a routable IPv4', { replication: { ...drbdOf('n2', 9), address: '127.0.0.1' } }],
 ])('refuses to enable, and later refuses the session: %s', async (why, hello) => {
   await sayHello(hello)
   await expect(set(true)).rejects.toMatchObject({ details: [expect.stringContaining(why)] })
   await sayHello({ simulated: true })
   await set(true)
   await expect(sayHello(hello)).rejects.toThrow(why)
+})
+
+it('keeps the address of a node that reconnects with a loopback address', async () => {
+  await sayHello({ replication: { ...drbdOf('n2', 9), address: '127.0.0.1' } })
+  await set(true)
+  expect(cluster.state.nodes.get('n2')?.status.replication?.address).toBe('198.51.100.12')
 })
 
 it('checks the MTU of overlays, and lowers the default', async () => {

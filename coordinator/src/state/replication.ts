@@ -53,10 +53,11 @@ export function replicationProblem(
   return replicationAddressProblem(node)
 }
 
-/** Why peers cannot connect to the node; undefined if they can. */
+/** Why peers cannot connect to the node; undefined if they can. Simulated nodes share a host. */
 export function replicationAddressProblem(node: Node | undefined): string | undefined {
   const address = node?.status.replication?.address
-  if (address === undefined || !isLocalOnlyAddress(address)) return undefined
+  if (address === undefined || node?.status.simulated || !isLocalOnlyAddress(address))
+    return undefined
   return `peers cannot reach the node at ${address}; start its agent with --replication-address`
 }
 

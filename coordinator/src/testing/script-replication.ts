@@ -76,6 +76,7 @@ export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
       capabilities,
       ledgerGeneration,
       replication,
+      ...(address && { simulated: false }),
       ...(transferAddress && { transferAddress }),
     })
     world.run('RecordHello', node, { hello, address: source })

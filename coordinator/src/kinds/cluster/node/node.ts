@@ -171,7 +171,7 @@ function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
  */
 function withReachableAddress(hello: Hello, node: Node | undefined, source: string): Hello {
   const { replication } = hello
-  if (!replication || !isLocalOnlyAddress(replication.address)) return hello
+  if (!replication || hello.simulated || !isLocalOnlyAddress(replication.address)) return hello
   const address = [node?.status.replication?.address, source].find(
     (one) => one && !isLocalOnlyAddress(one),
   )
