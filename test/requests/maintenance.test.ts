@@ -1,5 +1,5 @@
 /** Maintenance mode moves VMs and gateways, and keeps replicas where they are. */
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { createRoutedVm, vm } from './examples.ts'
 
@@ -44,6 +44,25 @@ it('makes each of three nodes safe to reboot in turn', async () => {
   expect(new Set(drains.map(({ phase }) => phase))).toEqual(new Set(['Succeeded']))
   expect(replicas(cluster)).toEqual(['n0', 'n1', 'n2'])
   expect(cluster.problems).toEqual([])
+})
+
+it('ends only when the node has released and demoted the volumes of its VMs', async () => {
+  await using cluster = await startCluster({ nodeCount: 3 })
+  const name = await createVm(cluster)
+  const source = cluster.agents.find(({ node }) => node === name)!
+  const { report } = source
+  vi.spyOn(source, 'report').mockResolvedValue(false)
+  await cluster.call('DrainNode', { name, keepReplicas: true })
+  const reasons = new Set<string | undefined>()
+  const drain = () => cluster.state.runningOperation('NodeDrain', `node/${name}`)
+  for (let reports = 0; drain() && reports < 10; reports++) {
+    await report()
+    await cluster.wait(5)
+    reasons.add(drain()?.waiting?.reason)
+  }
+  expect(drain()).toBeUndefined()
+  expect(await cluster.call('CheckReboot', { name })).toMatchObject({ reasons: [] })
+  expect(reasons).toContain(`${name} to release the volumes of VM "web"`)
 })
 
 it('rebuilds replicas only after the stated time, also under a new leader', async () => {

@@ -2,9 +2,11 @@
 
 import { isDiskful, isExpendable, isHidden } from '@keelson/shared/model'
 import { poolId, type RebalanceRecord, type StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
 import { isScratchVolume } from '../../common/scratch-volume.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { copyOn } from '../../storage/replica/snapshot-copies.ts'
+import { isAssigned } from '../../storage/volume/deferred-detach.ts'
 
 /** What is emptied: a whole node, or one of its pools. */
 export interface DrainTarget {
@@ -69,6 +71,31 @@ export function workloadsOn(
     .filter((name) => !isImageCopy(name) && !isScratchVolume(state.volumes.get(name)!.meta))
     .map((name) => `volume/${name}`)
   return [...vms.sort(), ...volumes.sort()]
+}
+
+/**
+ * A VM that has left a node in maintenance mode, which has yet to close and demote its volumes. The
+ * node is not safe to reboot before that.
+ */
+export function unreleasedVm(state: StateView, record: RebalanceRecord): string | undefined {
+  const { node = '', vmsOnly } = drainTargetOf(record) ?? {}
+  if (!vmsOnly || !isOnline(state, node)) return undefined
+  return record.plan.moves
+    .map(({ subject }) => subject.slice('vm/'.length))
+    .find((name) => {
+      const status = state.virtualMachines.get(name)?.status
+      if (!status || [status.node, status.targetNode].includes(node)) return false
+      if (isAssigned(state, name, node)) return true
+      return status.disks.some(({ volume }) => awaitsDemotion(state, volume, node))
+    })
+}
+
+function awaitsDemotion(state: StateView, volume: string, node: string): boolean {
+  const { attachments = [], replicas = [] } = state.volumes.get(volume)?.status ?? {}
+  return (
+    attachments.every((one) => one.node !== node) &&
+    replicas.some((one) => one.node === node && one.replication?.role === 'Primary')
+  )
 }
 
 /** "n1 is empty", or what is left there with the reason of the first few. */

@@ -15,7 +15,7 @@ import {
   waitsOfChild,
 } from '../../../operations/index.ts'
 import type { Draft, RebalanceRecord, StateView } from '../../../state/index.ts'
-import { describeRemaining, drainTargetName, drainTargetOf } from './drain-target.ts'
+import { describeRemaining, drainTargetName, drainTargetOf, unreleasedVm } from './drain-target.ts'
 import { movesAhead } from './next-moves.ts'
 import { countRunningMoves, putRebalance, summarizeRebalance } from './progress.ts'
 
@@ -113,6 +113,8 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
   const subjectsIn = (wanted: MoveStatus['phase']): string[] =>
     plan.moves.filter((_, index) => moves[index]?.phase === wanted).map(({ subject }) => subject)
   const subjects = [...subjectsIn('Running'), ...subjectsIn('Waiting').slice(0, 1)]
+  const vm = subjects.length === 0 && unreleasedVm(state, record)
+  if (vm && node) return [{ reason: `${node} to release the volumes of VM "${vm}"`, node }]
   const children = subjects.flatMap((subject) =>
     waitsOfChild(claimsOn(state, subject)[0]?.operation),
   )
@@ -149,6 +151,7 @@ function over(isReached: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {
     const { moves } = record
     if (moves.some(({ phase }) => phase === 'Running' || phase === 'Waiting')) return undefined
+    if (isReached && unreleasedVm(state, record)) return undefined
     const emptied = drainTargetOf(record)
     const { isEmpty, message } = emptied
       ? describeRemaining(state, record, emptied)
