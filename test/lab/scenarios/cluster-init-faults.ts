@@ -41,7 +41,7 @@ export async function rebootInMaintenance(cluster: FreshCluster, host: LabServer
   await untilRedundant(cluster)
 }
 
-/** Moves the VM to the leader's server, cuts that server's power and returns it. */
+/** Moves the VM to the leader's server, cuts its power, and returns it after the failover. */
 export async function cutLeaderWithVm(
   cluster: FreshCluster,
   writer: GuestWriter,
@@ -55,6 +55,8 @@ export async function cutLeaderWithVm(
   assert.equal(await leaderOf(cluster), leader)
   await writer.untilWriting()
   await host.powerCut()
+  await writer.verify()
+  assert.notEqual(await nodeOfVm(cluster), host.name)
   return host
 }
 

@@ -62,7 +62,6 @@ describe('no acknowledged write is lost in', SLOW, () => {
 
   it('a power cut of the node with the leader and the VM', async () => {
     failed = await cutLeaderWithVm(cluster, writer)
-    await writer.verify()
   })
 
   it('the reinstallation of that node', () =>
