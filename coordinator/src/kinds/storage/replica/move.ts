@@ -275,14 +275,17 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
   const { source, target } = findSourceAndTarget(volume)
   const { discardingNode, replicas } = volume.status
   if (!isNodeLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
-  // A writer without quorum is suspended, and resumes if its node returns soon.
-  const mayResume =
-    isUsedOn(volume, source.node) &&
+  // A writer without quorum is suspended, and resumes if its node returns soon. A replica that has
+  // been lost for longer than the source is the one to replace, which `onLossWhileCopying` does.
+  const isLostLonger = ({ node }: Replica): boolean =>
+    isNodeLost(state, volume, node) && offlineMs(draft, node) > offlineMs(draft, source.node)
+  const awaitsReturn =
+    (isUsedOn(volume, source.node) || dataReplicas(volume).some(isLostLonger)) &&
     discardingNode !== source.node &&
     !isLongOffline(state, source.node, stamp.now)
   const isSettled = ({ node, phase }: Replica): boolean =>
     phase === 'Ready' || phase === 'Deleting' || isNodeLost(state, volume, node)
-  if (mayResume || !replicas.every(isSettled) || whyNotRemovable(state, volume, source))
+  if (awaitsReturn || !replicas.every(isSettled) || whyNotRemovable(state, volume, source))
     return undefined
   return [
     withoutMove(draft, retireSource(draft, volume)),
