@@ -20,7 +20,7 @@ async function measureBoot(
 /** With the commands of an operator; the agent has left the configurations where they look. */
 export function bootByHand(host: LabHost, count: number): Promise<number> {
   return measureBoot(host, count, () =>
-    host.ok('vgchange --quiet --activate y && drbdadm up all', LONG),
+    host.ok('vgchange --quiet --activate y --ignoreactivationskip && drbdadm up all', LONG),
   )
 }
 

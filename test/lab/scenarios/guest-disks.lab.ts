@@ -59,7 +59,8 @@ it('does not activate it after a reboot, before or after the agent starts', asyn
   // As in a pool that was created without the setting.
   await n1.ok('zfs inherit volmode tank/keelson')
   await n1.reboot()
-  await n1.ok('modprobe zfs && zpool import tank && udevadm settle && ls /dev/main/volume.*')
+  await n1.ok(`modprobe zfs && zpool import tank &&
+    vgchange -q -ay -K --devices ${n1.disk('d1')} main && ls /dev/main/volume.*`)
   expect(await n1.ok(ACTIVATED)).toBe('')
   await cluster.startAgent('n1')
   await n1.waitFor(`cd /run/keelson/volumes && ls ${VOLUMES.join(' ')}`)

@@ -63,6 +63,8 @@ export interface PoolState {
   readonly sharedSpace?: string
   /** Newly allocated space may expose data from its previous user. */
   readonly unzeroed?: boolean
+  /** The free space is unknown until `preparePool` activates the pool, as after a boot. */
+  readonly inactive?: boolean
   /** What `preparePool` would add to a pool that works; absent when there is nothing. */
   readonly repair?: string
   /** Sentences for the operator: what works, but worse than it should. */

@@ -167,7 +167,9 @@ function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<Ob
     uid: wanted.uid,
     phase,
     message,
-    ...(seen?.kind === 'Listed' ? computePoolCapacity(view, seen.listing) : NO_CAPACITY),
+    ...(seen?.kind === 'Listed' && !seen.listing.state.inactive
+      ? computePoolCapacity(view, seen.listing)
+      : NO_CAPACITY),
     orphans: seen?.kind === 'Listed' ? orphansOf(desired, wanted, seen.listing) : [],
   })
   // A pool of a kind that this node does not support can still be removed.
@@ -176,7 +178,13 @@ function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<Ob
   if (seen === undefined) return { item, observed: report('Pending', 'not checked yet') }
   if (wanted.intent === 'Absent') return planPoolRemoval(context, wanted, seen, report)
   if (seen.kind === 'Listed') {
-    const { repair, warnings } = seen.listing.state
+    const { inactive, repair, warnings } = seen.listing.state
+    if (inactive)
+      return {
+        item,
+        observed: report('Pending', 'being activated'),
+        step: { type: 'PreparePool', item, pool: config, reason: 'it is not active' },
+      }
     const observed = report('Ready', warnings.concat(seen.warning ?? []).join('; '))
     if (repair === undefined) return { item, observed }
     return { item, observed, step: { type: 'PreparePool', item, pool: config, reason: repair } }

@@ -3,6 +3,7 @@
  * until it is complete.
  */
 import type { CallOptions, PoolConfig } from '../driver.ts'
+import { NO_AUTOACTIVATION } from './autoactivation.ts'
 import type { LvmPoolContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
@@ -34,7 +35,8 @@ export async function allocateThickVolume(
   // Old signatures would confuse the device's next user, so they are always wiped.
   const clean = ['--yes', '--wipesignatures', 'y', '--zero', 'y']
   const size = ['--size', `${volume.deviceBytes}b`]
-  await context.change(group, ['lvcreate', ...clean, ...identity(volume), ...size, group], options)
+  const line = ['lvcreate', ...clean, ...NO_AUTOACTIVATION, ...identity(volume), ...size, group]
+  await context.change(group, line, options)
   context.step('space allocated')
 }
 
@@ -46,7 +48,7 @@ export async function createThinVolume(
   options: CallOptions,
 ): Promise<void> {
   const size = ['--virtualsize', `${volume.deviceBytes}b`, '--thinpool', thinPool?.name ?? '']
-  const line = ['lvcreate', '--yes', ...identity(volume), ...size, group.name]
+  const line = ['lvcreate', '--yes', ...NO_AUTOACTIVATION, ...identity(volume), ...size, group.name]
   await context.change(group.name, line, options)
   context.step('thin volume created')
 }
@@ -60,11 +62,11 @@ export async function createThinSnapshot(
   options: CallOptions,
 ): Promise<void> {
   const activation = volume.isActive
-    ? ['--setactivationskip', 'n', '--activate', 'y']
+    ? [...NO_AUTOACTIVATION, '--activate', 'y']
     : ['--setactivationskip', 'y', '--activate', 'n']
   const line = ['lvcreate', '--yes', '--snapshot', ...activation, ...identity(volume)]
   const kept = { name: volume.name, tags: tagsOf(volume.marks), origin: origin.name }
-  const adds = { ...origin, ...kept, isActive: false, dataShare: undefined }
+  const adds = { ...origin, ...kept, isActive: false, skipsActivation: true, dataShare: undefined }
   const call = volume.isActive ? options : { ...options, adds }
   await context.change(group.name, [...line, `${group.name}/${origin.name}`], call)
   context.step('blocks shared')

@@ -130,6 +130,7 @@ function stored(
   const volume: LogicalVolume = {
     tags: [],
     isActive: true,
+    skipsActivation: true,
     isThinPool: false,
     poolName: undefined,
     origin: undefined,

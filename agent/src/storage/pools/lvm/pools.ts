@@ -11,6 +11,7 @@ import type {
 import { checkPoolRecord, forgetPool, readPoolRecord, writePoolRecord } from '../pool-record.ts'
 import { ALL_TRASH_CUTOFF } from '../space.ts'
 import { forgetVolumes, listRecords } from '../volume-records.ts'
+import { describeAutoactivationRepair, disableAutoactivation } from './autoactivation.ts'
 import type { LvmPoolContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { clearPendingDisks, releasePendingDisks, removeVolumeGroup } from './disks.ts'
@@ -45,12 +46,14 @@ export async function preparePool(
   if (contents.thinPool !== undefined && contents.thinPool.dataShare === undefined) {
     // Only an active thin pool reports its usage.
     const path = `${place.group}/${place.thinPool}`
-    await context.change(place.group, ['lvchange', '--activate', 'y', path], options)
+    const line = ['lvchange', '--activate', 'y', '--ignoreactivationskip', path]
+    await context.change(place.group, line, options)
     contents = await openPool(context, pool)
   }
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
   context.step('pool recorded')
   if (await enableZeroing(context, contents, options)) contents = await openPool(context, pool)
+  await disableAutoactivation(context, contents, options)
   // Last, because the pool works also without the disks that cannot be added.
   contents = await extendPool(context, pool, contents, options)
   await clearPendingDisks(context, pool)
@@ -68,7 +71,9 @@ export async function listPool(
   const present = new Set(contents.volumes.map((volume) => volume.uid))
   const [host, repair, records, volumes] = await Promise.all([
     context.hostFilter(),
-    describeZeroingRepair(contents) ?? describeExtension(pool, contents),
+    describeZeroingRepair(contents) ??
+      describeAutoactivationRepair(contents) ??
+      describeExtension(pool, contents),
     listRecords(context, pool),
     Promise.all(contents.volumes.map((item) => describeVolume(context, contents.group, item))),
   ])
@@ -139,7 +144,8 @@ async function releasePlace(
     })
   } else {
     const path = `${group.name}/${thinPool.name}`
-    await context.change(group.name, ['lvchange', ...deleteTags(thinPool.tags), path])
+    const line = ['lvchange', '--setactivationskip', 'n', ...deleteTags(thinPool.tags), path]
+    await context.change(group.name, line)
   }
   context.step('pool released')
 }

@@ -16,7 +16,7 @@ export const REPORT_ARGUMENTS: readonly string[] = [
   ...columns(
     'lv',
     'lv_name,lv_tags,lv_size,lv_layout,lv_active,pool_lv,origin,data_percent,metadata_percent,' +
-      'lv_metadata_size,lv_when_full,lv_health_status,lv_check_needed',
+      'lv_metadata_size,lv_when_full,lv_health_status,lv_check_needed,lv_skip_activation',
   ),
   // Reports of these two cannot be left out, only cut short.
   ...columns('seg', 'lv_name,seg_pe_ranges,zero'),
@@ -56,6 +56,8 @@ export interface LogicalVolume {
   readonly tags: readonly string[]
   readonly sizeBytes: number
   readonly isActive: boolean
+  /** Whether only `--ignoreactivationskip` activates it. */
+  readonly skipsActivation: boolean
   readonly isThinPool: boolean
   /** Name of the thin pool it lives in. */
   readonly poolName: string | undefined
@@ -124,6 +126,7 @@ function parseVolume(row: Row, segments: readonly Row[]): LogicalVolume {
     tags: listOf(row.lv_tags),
     sizeBytes: Number(row.lv_size),
     isActive: row.lv_active === 'active',
+    skipsActivation: Boolean(row.lv_skip_activation),
     isThinPool: layout.includes('thin') && layout.includes('pool'),
     poolName: row.pool_lv || undefined,
     origin: row.origin || undefined,

@@ -61,6 +61,7 @@ export function describePool(
     supportsReflink: pool.kind === 'LVM_THIN',
     ...(thinPool && { metadata: { totalBytes: metadataBytes, freeBytes: metadataFree } }),
     ...(thinPool && !thinPool.zeroes && { unzeroed: true }),
+    ...(thinPool && !thinPool.isActive && thinPool.dataShare === undefined && { inactive: true }),
     warnings: [
       ...groupWarnings(group),
       ...(thinPool ? thinPoolWarnings(group, thinPool) : []),

@@ -1,0 +1,54 @@
+/**
+ * Keeps the host from activating a pool at boot. Talos would read the guests' partition tables, and
+ * could take a guest's EPHEMERAL partition for its own. LVM's activation skip flag is stored in the
+ * volume group, so it survives a reinstallation, and older LVM versions know it too.
+ */
+import type { CallOptions } from '../driver.ts'
+import type { LvmPoolContents } from './contents.ts'
+import type { LvmContext } from './context.ts'
+
+/** Options of `lvcreate` for a volume that is active now, but not after a boot. */
+export const NO_AUTOACTIVATION: readonly string[] = [
+  '--setactivationskip',
+  'y',
+  '--ignoreactivationskip',
+]
+
+/** LVM rewrites the metadata for each volume, and blocks the group until the command ends. */
+const VOLUMES_PER_COMMAND = 16
+
+/** Includes the thin pool, whose data device can begin with a guest's partition table. */
+function autoactivatedPaths({
+  group,
+  snapshots,
+  thinPool,
+  trash,
+  volumes,
+}: LvmPoolContents): string[] {
+  // LVM does not change a group that lacks a disk.
+  if (group.missingDiskCount > 0) return []
+  const items = [...volumes, ...snapshots, ...trash].map(({ volume }) => volume)
+  return items
+    .concat(thinPool ?? [])
+    .filter(({ skipsActivation }) => !skipsActivation)
+    .map(({ name }) => `${group.name}/${name}`)
+}
+
+/** What `disableAutoactivation` would fix, for `PoolState.repair`; undefined for nothing. */
+export function describeAutoactivationRepair(contents: LvmPoolContents): string | undefined {
+  return autoactivatedPaths(contents).length > 0 ? 'the host would activate it at boot' : undefined
+}
+
+/** Works while the volumes are in use. */
+export async function disableAutoactivation(
+  context: LvmContext,
+  contents: LvmPoolContents,
+  options: CallOptions,
+): Promise<void> {
+  const paths = autoactivatedPaths(contents)
+  while (paths.length > 0) {
+    const line = ['lvchange', '--setactivationskip', 'y', ...paths.splice(0, VOLUMES_PER_COMMAND)]
+    await context.change(contents.group.name, line, options)
+    context.step('autoactivation disabled')
+  }
+}
