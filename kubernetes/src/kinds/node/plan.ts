@@ -33,6 +33,11 @@ export function isReady({ status }: KubeNode): boolean {
   return (status?.conditions ?? []).some((one) => one.type === 'Ready' && one.status === 'True')
 }
 
+/** Whether Keelson has declared the node dead. */
+export function isOutOfService({ spec }: KubeNode): boolean {
+  return (spec.taints ?? []).some(({ key, value }) => key === OUT_OF_SERVICE && value === BY_US)
+}
+
 /**
  * The merge patch that syncs a Kubernetes node with its Keelson node; undefined if it is in sync.
  * Failure domain labels set by others stay. `isOut`: the Keelson node is dead.

@@ -178,6 +178,9 @@ export function requireDualPrimarySafe(
   const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
   if (protocol !== 'C')
     refuseVolume(volume, `uses DRBD protocol ${protocol}, but dual-primary requires protocol C`)
+  // Its last report is stale, and this may be a restart beside a running guest, not a migration.
+  if (!isOnline(state, first.node))
+    refuseVolumeInUse(volume, `cannot be shared with ${first.node}, which is offline`)
   const here = volume.status.replicas.find((one) => one.node === node)
   const there = volume.status.replicas.find((one) => one.node === first.node)
   if (!here || !there?.replication || isConnected(there, node)) return

@@ -7,7 +7,6 @@ import type {
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
-import { LIBVIRT } from './libvirt.ts'
 import { whyNotLiveMigratable } from './migratability.ts'
 import { QUORUM_FAILOVER_DELAY_MS, whyNoQuorumFailover } from './quorum-failover.ts'
 
@@ -36,12 +35,13 @@ export function engineConditions(
 }
 
 const READY: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
+/** Engines report a paused guest as Running, with such a message. */
+const PAUSED = /(^|: )paused /
 
-/** Explains what a VM on an unreachable node is waiting for, if Keelson controls its failover. */
+/** Explains what a VM on an unreachable node is waiting for. */
 function unknown(state: StateView, vm: VirtualMachine): Found {
-  const { engine, node } = vm.status
-  const isOpen =
-    engine?.name === LIBVIRT && currentOffConfirmation(state.nodes.get(node)) === undefined
+  const { node } = vm.status
+  const isOpen = currentOffConfirmation(state.nodes.get(node)) === undefined
   const why = isOpen ? whyNoQuorumFailover(state, vm) : undefined
   const waits = why
     ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
@@ -52,6 +52,8 @@ function unknown(state: StateView, vm: VirtualMachine): Found {
 
 function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {
   const type = 'Ready'
+  if (phase === 'Running' && PAUSED.test(engine.message))
+    return { type, status: 'False', reason: 'Paused', message: engine.message }
   const isElsewhere = engine.node !== '' && engine.node !== node && engine.phase === 'Running'
   const elsewhere = isElsewhere ? `${engine.name} reports the VM on ${engine.node}` : ''
   const status = READY.has(phase) ? 'True' : 'False'

@@ -8,8 +8,11 @@ import { areWritesReplicated } from '../../storage/volume/exclusive-access.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { LIBVIRT } from './libvirt.ts'
 
-/** What agents call it when they end guests that have lost their majority. */
-const CAPABILITY = 'machine-watchdog'
+/** By engine, the capability of agents that kill its guests on loss of quorum. */
+const WATCHDOGS: ReadonlyMap<string | undefined, string> = new Map([
+  [LIBVIRT, 'machine-watchdog'],
+  ['KubeVirt', 'kubevirt-watchdog'],
+])
 
 /** How long the node must lack quorum: twice its self-fencing timeout. */
 export const QUORUM_FAILOVER_DELAY_MS = 60_000
@@ -17,7 +20,8 @@ export const QUORUM_FAILOVER_DELAY_MS = 60_000
 /** Whether the VM's agent stops it when its volumes lose quorum. */
 export function hasSelfFencing(state: StateView, { status }: VirtualMachine): boolean {
   const capabilities = state.nodes.get(status.node)?.status.capabilities ?? []
-  return status.engine?.name === LIBVIRT && capabilities.includes(CAPABILITY)
+  const watchdog = WATCHDOGS.get(status.engine?.name)
+  return watchdog !== undefined && capabilities.includes(watchdog)
 }
 
 /**
