@@ -1,5 +1,6 @@
 import { VirtualMachine } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
+import type { Claim } from '../persistent-volume/index.ts'
 import { type Attachment, needsEviction, podsToEvictFirst, type RunningPod } from './evict.ts'
 
 const owner = (kind: string) => [{ apiVersion: 'apps/v1', kind, name: 'x', uid: '1' }]
@@ -30,4 +31,18 @@ it('leaves machines and their volumes to the coordinator, which moves them', () 
   })
   // Nobody else would move one that has no record.
   expect(podsToEvictFirst(...all, new Map())).toEqual({ pods: all[0], attached: all[1] })
+})
+
+it('waits for neither the pod nor the attachment of a hotplugged volume', () => {
+  const vms = new Map([['web', VirtualMachine.fromPartial({ status: {} })]])
+  const launcher = pod({ uid: '1', labels: { 'keelson.io/machine': 'web' } })
+  const hotplug = {
+    ...pod({ namespace: 'shop', ownerReferences: owner('Pod') }),
+    spec: { volumes: [{ persistentVolumeClaim: { claimName: 'extra' } }] },
+  }
+  const claims = new Map([['shop/extra', { spec: { volumeName: 'pvc-1' } } as Claim]])
+  const attachment = { spec: { source: { persistentVolumeName: 'pvc-1' } } } as Attachment
+  const first = (...pods: RunningPod[]) => podsToEvictFirst(pods, [attachment], vms, claims)
+  expect(first(launcher, hotplug)).toEqual({ pods: [], attached: [] })
+  expect(first(hotplug)).toEqual({ pods: [hotplug], attached: [attachment] })
 })

@@ -9,6 +9,7 @@ import { type ApiServer, type KubeObject, type ObjectKind, PODS } from '../../ap
 import { vmOfPod } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
+import { type ClaimLookup, createClaimLookup } from '../persistent-volume/index.ts'
 import { NODES, watchNodeMapping } from './node-mapping.ts'
 
 const ATTACHMENTS: ObjectKind = {
@@ -22,6 +23,9 @@ const AGAIN_MS = 5_000
 
 /** A pod, as far as it may have to leave. */
 export interface RunningPod extends KubeObject {
+  readonly spec?: {
+    readonly volumes?: readonly { readonly persistentVolumeClaim?: { claimName: string } }[]
+  }
   readonly status?: { readonly phase?: string }
 }
 
@@ -50,13 +54,29 @@ export function podsToEvictFirst(
   pods: readonly RunningPod[],
   attachments: readonly Attachment[],
   vms: ReadonlyMap<string, VirtualMachine>,
+  claims: ClaimLookup['claims'] = new Map(),
 ) {
-  const known = new Set([...vms.values()].flatMap(({ status }) => status!.disks.map(volumeOf)))
+  const launchers = pods.filter(({ metadata }) => vms.has(vmOfPod(metadata) ?? ''))
+  const uids = new Set(launchers.map(({ metadata }) => metadata.uid))
+  // KubeVirt attaches hotplugged volumes in a pod that the launcher owns. It migrates too.
+  const hotplug = pods.filter(({ metadata }) =>
+    metadata.ownerReferences?.some(({ uid }) => uids.has(uid)),
+  )
+  const ofVms = new Set([...launchers, ...hotplug])
+  const known = new Set([
+    ...[...vms.values()].flatMap(({ status }) => status!.disks.map(volumeOf)),
+    ...[...ofVms].flatMap(claimKeys).map((key) => claims.get(key)?.spec.volumeName),
+  ])
   return {
-    pods: pods.filter((pod) => needsEviction(pod) && !vms.has(vmOfPod(pod.metadata) ?? '')),
+    pods: pods.filter((pod) => needsEviction(pod) && !ofVms.has(pod)),
     // Objects of volumes that were made for claims are called like these.
     attached: attachments.filter(({ spec }) => !known.has(spec.source?.persistentVolumeName ?? '')),
   }
+}
+
+function claimKeys({ metadata, spec }: RunningPod): readonly string[] {
+  const names = spec?.volumes?.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []) ?? []
+  return names.map((name) => `${metadata.namespace}/${name}`)
 }
 
 const volumeOf = ({ volume }: VirtualMachineDiskStatus) => volume
@@ -65,6 +85,7 @@ const volumeOf = ({ volume }: VirtualMachineDiskStatus) => volume
 export function createEvictionController(world: ControllerContext): Controller {
   const { api, cluster } = world
   const nodes = watchNodeMapping(world)
+  const claimed = createClaimLookup(world)
   return {
     name: 'evictions',
     follow: nodes.follow,
@@ -88,7 +109,8 @@ export function createEvictionController(world: ControllerContext): Controller {
       const used = (await api.list<Attachment>(ATTACHMENTS)).filter(
         ({ spec }) => spec.nodeName === name,
       )
-      const { attached, pods } = podsToEvictFirst(there, used, cluster.virtualMachines.all())
+      const vms = cluster.virtualMachines.all()
+      const { attached, pods } = podsToEvictFirst(there, used, vms, claimed().claims)
       // Without a drain that waits for them, pods stay.
       const report = { name: hostName, podsLeft: Math.max(pods.length, attached.length) }
       const { waiting } = await cluster.api.nodes.reportEviction(report)
