@@ -1,10 +1,11 @@
 /**
  * A fake of KubeVirt and CDI, which need nodes with KVM. It accepts objects that match their
  * published types and reports the status that they would. No guest runs, and no image is fetched.
+ * Its behavior follows the source of KubeVirt 1.8.4, whose files under pkg/ the comments name.
  */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { isDeepStrictEqual, promisify } from 'node:util'
 import type { ControlPlane } from './control-plane.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: whatever the API server has.
@@ -24,6 +25,68 @@ export async function installKubeVirt({ kubectl }: ControlPlane): Promise<void> 
   // Waiting for a condition fails at once while a CRD has none.
   for (const state of ['jsonpath={.status.conditions[0].type}', 'condition=Established'])
     await kubectl('wait', `--for=${state}`, 'crd', '--all', '--timeout=5m')
+}
+
+/** `virtctl start` and `stop` of a VM that is Halted or Always (virt-api/rest/lifecycle.go). */
+export async function virtctl(
+  { kubectl }: ControlPlane,
+  verb: 'start' | 'stop',
+  namespace: string,
+  name: string,
+): Promise<void> {
+  const [from, to] = verb === 'stop' ? ['Always', 'Halted'] : ['Halted', 'Always']
+  const path = '/spec/runStrategy'
+  const patch = JSON.stringify([
+    { op: 'test', path, value: from },
+    { op: 'replace', path, value: to },
+  ])
+  const vm = `virtualmachines.kubevirt.io/${name}`
+  await kubectl('patch', vm, '-n', namespace, '--type=json', '--patch', patch)
+}
+
+/**
+ * Stands in for the webhooks, for one VM: its preference needs more than 512 MiB (vms-admitter.go),
+ * and it cannot migrate (migration-create-admitter.go).
+ */
+export async function installWebhooks(plane: ControlPlane, vm: string): Promise<void> {
+  await refuseWhere(
+    plane,
+    'virtualmachines',
+    `object.metadata.name == '${vm}' && object.spec.template.spec.domain.memory.guest == '512Mi'`,
+    'failure checking preference requirements: insufficient Memory resources of 512Mi provided by VirtualMachine, preference requires 1Gi',
+  )
+  await refuseWhere(
+    plane,
+    'virtualmachineinstancemigrations',
+    `object.spec.vmiName == '${vm}'`,
+    'Cannot migrate VMI, Reason: DisksNotLiveMigratable',
+  )
+}
+
+/** Refuses the objects for which a CEL expression is true. */
+async function refuseWhere(
+  { apply }: ControlPlane,
+  plural: string,
+  expression: string,
+  message: string,
+): Promise<void> {
+  const common = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: plural } }
+  const rule = { apiGroups: ['kubevirt.io'], apiVersions: ['*'], resources: [plural] }
+  const policy = {
+    matchConstraints: { resourceRules: [{ ...rule, operations: ['CREATE', 'UPDATE'] }] },
+    validations: [{ expression: `!(${expression})`, message }],
+  }
+  const binding = { policyName: plural, validationActions: ['Deny'] }
+  await apply(
+    { ...common, kind: 'ValidatingAdmissionPolicy', spec: policy },
+    { ...common, kind: 'ValidatingAdmissionPolicyBinding', spec: binding },
+  )
+}
+
+/** Whether a field differs that is not live-updatable (virt-controller/watch/vm/vm.go). */
+function requiresRestart(template: Any, running: Any): boolean {
+  const fixed = ({ domain, volumes = [] }: Any) => [volumes, domain.cpu?.cores, domain.firmware]
+  return !isDeepStrictEqual(fixed(template), fixed(running))
 }
 
 /** Plays both until it is stopped. */
@@ -54,17 +117,22 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
 
   async function playMachine(machine: Any, instance: Any): Promise<void> {
     const { metadata, spec } = machine
-    const say = (printableStatus: string) =>
-      machine.status?.printableStatus !== printableStatus &&
-      change(`${pathOf(machine, 'virtualmachines')}/status`, { status: { printableStatus } })
+    async function say(printableStatus: string, conditions: readonly object[] = []): Promise<void> {
+      const status = { printableStatus, conditions }
+      if (!isDeepStrictEqual(machine.status, status))
+        await change(`${pathOf(machine, 'virtualmachines')}/status`, { status })
+    }
     if (spec.runStrategy === 'Halted' || metadata.deletionTimestamp) {
       if (instance) await ask('DELETE', pathOf(instance, 'virtualmachineinstances'))
       await say('Stopped')
       return
     }
     const { affinity } = spec.template.spec
-    const rules = affinity?.nodeAffinity
-    const first = rules?.preferredDuringSchedulingIgnoredDuringExecution[0].preference
+    if (instance && requiresRestart(spec.template.spec, instance.spec)) {
+      // This suspends all live updates, including those of the affinity.
+      const message = 'a non-live-updatable field was changed in the template spec'
+      return say('Running', [{ type: 'RestartRequired', status: 'True', message }])
+    }
     if (instance) {
       await say('Running')
       // As with vmRolloutStrategy LiveUpdate.
@@ -78,6 +146,8 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
       const claim = (await ask('GET', `${path}/${used.claimName}`)).body
       if (claim.status?.phase !== 'Bound') return void (await say('ErrorPvcNotFound'))
     }
+    const [nodeName] = affinity ? await admittedNodes(affinity) : ['sim-a-01']
+    if (!nodeName) return say('ErrorUnschedulable')
     const owner = { apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachine', controller: true }
     await ask('POST', `${KUBEVIRT}/namespaces/${metadata.namespace}/virtualmachineinstances`, {
       apiVersion: 'kubevirt.io/v1',
@@ -90,7 +160,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
       spec: spec.template.spec,
       status: {
         phase: 'Running',
-        nodeName: first?.matchFields[0].values[0] ?? 'sim-a-01',
+        nodeName,
         guestOSInfo: { name: 'stand-in' },
         interfaces: [{ name: 'default', ipAddress: '10.0.0.7', ipAddresses: ['10.0.0.7'] }],
         phaseTransitionTimestamps: [{ phase: 'Running', phaseTransitionTimestamp: now() }],
@@ -98,10 +168,23 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
     })
   }
 
+  /** The nodes that an affinity admits, in the order of its terms. */
+  async function admittedNodes({ nodeAffinity }: Any): Promise<string[]> {
+    const nodes = (await list('/api/v1/nodes')).map(({ metadata }) => metadata)
+    const labelled = (key: string): string[] =>
+      nodes.filter(({ labels = {} }) => key in labels).map(({ name }) => name)
+    return nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms.flatMap(
+      (term: Any) => term.matchFields?.[0].values ?? labelled(term.matchExpressions[0].key),
+    )
+  }
+
   async function playMigration(migration: Any, instance: Any): Promise<void> {
     const targetNode = migration.spec.addedNodeSelector?.['kubernetes.io/hostname']
     // Without a target, it waits as if its pod could not be scheduled.
     if (!targetNode || !(await admitsTargetPod(instance))) return
+    // The target pod has the instance's affinity (virt-controller/watch/migration/migration.go).
+    const { affinity } = instance.spec
+    if (affinity && !(await admittedNodes(affinity)).includes(targetNode)) return
     const startTimestamp = now()
     const path = pathOf(instance, 'virtualmachineinstances')
     const state = { startTimestamp, sourceNode: instance.status.nodeName, targetNode }

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { askerOf, liveItsLife } from '../machines/life.ts'
 import { type Program, start, until } from '../programs/index.ts'
 import { type Driver, register, startDriver } from './driver.ts'
-import { installKubeVirt, playKubeVirt } from './kubevirt.ts'
+import { installKubeVirt, installWebhooks, playKubeVirt, virtctl } from './kubevirt.ts'
 import { moduleDirectory } from './published-kinds.ts'
 
 const HOSTS = ['sim-a-01', 'sim-b-01', 'sim-c-01']
@@ -75,6 +75,35 @@ async function applied(kind: string, name: string, spec: object): Promise<void> 
   await driver.kubernetes.apply({ apiVersion: `${APPS}/v1alpha1`, kind, metadata, spec })
 }
 
+const statusOf = (name: string, path: string): string[] => [
+  'get',
+  `vminstance/${name}`,
+  ...IN,
+  `-o=jsonpath={.status.${path}}`,
+]
+const READY = 'conditions[?(@.type=="Ready")]'
+
+/** Stops and starts a KubeVirt VM as virtctl does, and checks that its record follows. */
+async function stopAndStart(name: string, record: string): Promise<void> {
+  const object = ['get', `virtualmachines.kubevirt.io/${name}`, ...IN]
+  const applied = '-o=jsonpath={.metadata.annotations.keelson\\.io/run-strategy}'
+  for (const [verb, strategy, phase] of [
+    ['stop', 'Halted', 'STOPPED'],
+    ['start', 'Always', 'RUNNING'],
+  ] as const) {
+    await virtctl(driver.kubernetes, verb, SPACE, name)
+    await shows(new RegExp(strategy), ...object, applied)
+    await expect
+      .poll(async () => (await keelson('vm', 'show', record, '-o', 'json')).json().virtualMachine, {
+        interval: 500,
+      })
+      .toMatchObject({
+        spec: { runPolicy: `RUN_POLICY_${strategy.toUpperCase()}` },
+        status: { phase: `VIRTUAL_MACHINE_PHASE_${phase}` },
+      })
+  }
+}
+
 it('refuses what no machine can be, and says why', async () => {
   await shows(/vmdisks/, 'api-resources', '--api-group', APPS, '-o', 'name')
   for (const [kind, spec, why] of [
@@ -135,15 +164,8 @@ it('places a machine with its disks, and says that nobody can start it', async (
 it('lets KubeVirt run it as soon as there is one', async () => {
   await installKubeVirt(driver.kubernetes)
   kubevirt = playKubeVirt(driver.kubernetes)
-  const host = await shows(
-    /^sim-/,
-    'get',
-    'vminstance',
-    'web',
-    ...IN,
-    '-o',
-    'jsonpath={.status.host}',
-  )
+  await installWebhooks(driver.kubernetes, 'vm-instance-picky')
+  const host = await shows(/^sim-/, ...statusOf('web', 'host'))
   await shows(/^web +Running +True +sim-\S+ +10\.0\.0\.7 /m, 'get', 'vminstances', ...IN)
   await shows(/^vm-disk-(data|root) +Bound /m, 'get', 'persistentvolumeclaims', ...IN)
   const instance = [
@@ -217,6 +239,31 @@ it('refers to types and preferences that KubeVirt has', async () => {
   await shows(/^LoadBalancer$/, ...service)
 })
 
+it('keeps a VM off after virtctl stop, also one of the older kind', async () => {
+  await stopAndStart('vm-instance-old', await kubectl(...statusOf('old', 'machine')))
+})
+
+it("shows KubeVirt's refusals and a paused guest in the VMInstance", async () => {
+  await applied('VMInstance', 'picky', { instanceType: 'u1.nano' })
+  await shows(
+    /refuses the VM: failure checking .* change instanceType/,
+    ...statusOf('picky', READY),
+  )
+  await applied('VMInstance', 'picky', { instanceType: 'u1.micro' })
+  await shows(/^Running$/, ...statusOf('picky', 'phase'))
+  const record = await kubectl(...statusOf('picky', 'machine'))
+  expect((await keelson('vm', 'move', record)).stderr).toMatch(/refuses the migration: Cannot/)
+  await applied('VMInstance', 'picky', { instanceType: 'u1.nano' })
+  await shows(/refuses the change.*"status":"True"/, ...statusOf('picky', READY))
+  await stopAndStart('vm-instance-picky', record)
+  const conditions = [{ type: 'Paused', status: 'True', reason: 'PausedIOError' }]
+  const patch = ['--type=merge', '--patch', JSON.stringify({ status: { conditions } })]
+  await kubectl('patch', 'virtualmachineinstance/vm-instance-picky', ...IN, ...patch)
+  await shows(/I\/O error.*"reason":"Paused","status":"False"/, ...statusOf('picky', READY))
+  await kubectl('delete', 'vminstance', 'picky', ...IN)
+  await shows(/^$/, 'get', 'nodes', '-l', `vm.keelson.io/${record}`, '-o', 'name')
+})
+
 it('says with numbers why there is no room', async () => {
   const resources = { cpu: 64, sockets: 8, memory: '8Ti' }
   await applied('VMInstance', 'huge', { resources })
@@ -278,6 +325,7 @@ it('runs machines that were made without Kubernetes, too', async () => {
   expect((await keelson('vm', 'move', 'plain')).stderr).toMatch(/cannot be migrated live/)
   expect(await keelson('vm', 'move', 'plain', '--allow-restart')).toMatchObject({ code: 0 })
   expect(await running()).not.toBe(host)
+  await stopAndStart('test--plain', 'plain')
   expect(await keelson('vm', 'delete', 'plain')).toMatchObject({ code: 0 })
   await shows(/NotFound/, 'get', 'virtualmachines.kubevirt.io', 'test--plain', ...IN)
   await shows(/^((?!plain).)*$/s, 'get', 'persistentvolumeclaims,persistentvolumes', ...IN)
@@ -352,17 +400,13 @@ it('plugs machines into networks of Keelson, and never beside another OVN by acc
   expect(await keelson('network', 'delete', 'shop-lan')).toMatchObject({ code: 0 })
 })
 
-it('migrates machines off a host that is drained', async () => {
+it('migrates machines off a host that is drained, also with a pending restart', async () => {
+  const edit = ['--type=merge', '--patch', '{"spec":{"instanceType":"u1.2xmedium"}}']
+  await kubectl('patch', 'vminstance/web', ...IN, ...edit)
+  await shows(/pending changes take effect at the next start/, ...statusOf('web', READY))
   const place = ['get', 'vminstance', 'web', ...IN, '-o', 'jsonpath={.status.host}']
   const host = await kubectl(...place)
-  const record = await kubectl(
-    'get',
-    'vminstance',
-    'web',
-    ...IN,
-    '-o',
-    'jsonpath={.status.machine}',
-  )
+  const record = await kubectl(...statusOf('web', 'machine'))
   // The pod of the machine stays until the machine has moved, and nobody waits for it before.
   await driver.kubernetes.apply({
     apiVersion: 'v1',

@@ -30,7 +30,7 @@ export function createApplier({ api, now }: Pick<ControllerContext, 'api' | 'now
     return { digest, generation, at: now() - ageMs }
   }
 
-  /** `seen` is the object as it is now, if that is known. */
+  /** `seen` is the object as it is now, if that is known. ABORTED if it has changed since. */
   return async <T extends KubeObject>(kind: ObjectKind, object: T, seen?: T): Promise<void> => {
     const key = `${kind.plural} ${keyOf(object)}`
     const digest = digestOf(object)
@@ -44,7 +44,9 @@ export function createApplier({ api, now }: Pick<ControllerContext, 'api' | 'now
       written.set(key, before)
       return
     }
-    const { metadata } = await api.apply(kind, object)
+    const resourceVersion = seen?.metadata.resourceVersion
+    const guarded = { ...object.metadata, ...(resourceVersion && { resourceVersion }) }
+    const { metadata } = await api.apply(kind, { ...object, metadata: guarded })
     if (metadata.generation !== undefined) {
       const annotations = { [APPLIED]: `${digest}-${metadata.generation}` }
       await api.patch(kind, keyOf(object), { metadata: { annotations } })

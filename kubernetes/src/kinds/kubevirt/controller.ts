@@ -1,7 +1,12 @@
 /** The controller that runs placed VMs on KubeVirt and reports their status to the coordinator. */
 
-import type { KubernetesObject, VirtualMachine } from '@keelson/shared/api'
-import type { KubeObject } from '../../api-server/index.ts'
+import {
+  type KubernetesObject,
+  type VirtualMachine,
+  VirtualMachinePhase,
+} from '@keelson/shared/api'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { type KubeObject, keyOf } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson } from '../published/index.ts'
@@ -14,9 +19,12 @@ import { isAdoptedVm, kubeVirtVmKey } from './names.ts'
 import { createNativeGuestResolver } from './native-guests.ts'
 import { createNetworkAttacher } from './network-attachments.ts'
 import { INSTANCES, type KubeVirtVm, type KubeVirtVmi, VIRTUAL_MACHINES } from './objects.ts'
-import { ENGINE, engineReport, isReportRecorded } from './report.ts'
+import { forwardPowerRequest } from './power.ts'
+import { refusalOf } from './refusal.ts'
+import { ENGINE, engineReport, isReportRecorded, pendingRestartOf } from './report.ts'
 import { isForKubeVirt } from './selection.ts'
-import { buildKubeVirtVm, predatesRestart } from './vm-manifest.ts'
+import { powerRequestOf, toRunStrategy } from './strategy.ts'
+import { buildKubeVirtVm, powerAndPlacement, predatesRestart } from './vm-manifest.ts'
 import { watchVmNodeMapping } from './vm-nodes.ts'
 
 /** What an object says of its VM's guest, or what it waits for as a sentence. */
@@ -62,23 +70,65 @@ export function createKubeVirtController(
   }
 
   /** Steers a VM to its assigned node, and reports its status. */
-  async function lead({ instance, machine, seen }: Scene): Promise<number | undefined> {
+  async function lead(
+    { instance, machine, seen }: Scene,
+    refusal = '',
+  ): Promise<number | undefined> {
     const isMigrating = (await engine.find())?.hasOpenMigration(kubeVirtVmKey(machine)) ?? false
     const trouble = instance ? await move(machine, instance, isMigrating) : ''
-    await tell({ machine, seen, instance }, trouble)
-    return trouble || machine.status!.targetNode ? SOON_MS : undefined
+    await tell({ machine, seen, instance }, trouble, refusal)
+    if (trouble || machine.status!.targetNode) return SOON_MS
+    return refusal ? AGAIN_MS : undefined
   }
 
-  async function tell({ instance, machine, seen }: Scene, trouble: string): Promise<void> {
+  async function tell(
+    { instance, machine, seen }: Scene,
+    trouble: string,
+    refusal = '',
+  ): Promise<void> {
     const found = engineReport(seen, instance, places.hostOf)
     if (!found) return
     const { meta, status } = machine
-    // What hinders a migration ends it, so it comes before what is said of the guest.
     const isMoving = status!.targetNode !== ''
-    const message = (isMoving && trouble) || found.message || trouble
-    const report = { ...found, message }
+    // A new message fails a migration, so remarks that do not hinder it wait until it has ended.
+    const message = isMoving
+      ? trouble || found.message
+      : found.message || trouble || refusal || pendingRestartOf(seen)
+    // An obstacle reported before the migration is withdrawn once, so that it counts as new.
+    const isOnSource =
+      found.phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_RUNNING &&
+      found.node === status!.node
+    const isRepeated =
+      isMoving && isOnSource && trouble !== '' && trouble === status!.engine?.message
+    const report = { ...found, message: isRepeated ? '' : message }
     if (isReportRecorded(report, status!.engine)) return
     await calls.reportVirtualMachine({ name: meta!.name, report })
+  }
+
+  /**
+   * Passes on `virtctl start` and `stop`. Returns true while a stop has not reached the record,
+   * because applying that record would restart the guest. A start waits for its placement anyway.
+   */
+  async function followPowerRequest({ machine, seen }: Scene): Promise<boolean> {
+    const request = seen && powerRequestOf(seen)
+    if (!seen || !request || request === toRunStrategy(machine.spec!.runPolicy)) return false
+    await forwardPowerRequest(world, machine, request).catch((error: unknown) => {
+      if (!isCode(error, 'RESOURCE_EXHAUSTED') && !isCode(error, 'FAILED_PRECONDITION')) throw error
+      const { message } = KeelsonError.from(error)
+      const object = { ...VIRTUAL_MACHINES, metadata: seen.metadata }
+      world.tell({ object, type: 'Warning', reason: 'Refused', message })
+    })
+    return request === 'Halted'
+  }
+
+  /** Returns KubeVirt's refusal, if any. A VM with a refused change can still stop and migrate. */
+  async function applyVm(wanted: KubeVirtVm, seen: KubeVirtVm | undefined): Promise<string> {
+    const cause = await apply(VIRTUAL_MACHINES, wanted, seen).then(() => '', refusalOf)
+    if (cause && seen)
+      await world.api
+        .patch(VIRTUAL_MACHINES, keyOf(seen), powerAndPlacement(wanted, seen))
+        .catch(refusalOf)
+    return cause && `KubeVirt refuses the ${seen ? 'change' : 'VM'}: ${cause}`
   }
 
   /** Makes KubeVirt run it as it is wanted. */
@@ -95,15 +145,20 @@ export function createKubeVirtController(
       if (machine.status!.node) await tell(scene, guest)
       return AGAIN_MS
     }
+    if (await followPowerRequest(scene)) {
+      await tell(scene, '')
+      return SOON_MS
+    }
     const wanted = buildKubeVirtVm(machine, guest, places.of(machine))
     // Reported in advance, so that the VM's record stays until KubeVirt releases it.
     if (!machine.status!.engine) await tell({ ...scene, seen: wanted }, '')
-    await apply(VIRTUAL_MACHINES, wanted, seen)
+    await places.label(machine.meta!.name, machine)
+    const refusal = await applyVm(wanted, seen)
     const { instance } = scene
     // KubeVirt shuts it down, and makes another one.
     if (seen && instance && !instance.metadata.deletionTimestamp && predatesRestart(instance, seen))
       await world.api.remove(INSTANCES, instance)
-    return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted })
+    return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted }, refusal)
   }
 
   /** Removes the VM from KubeVirt, and reports when nothing is left of it. */
@@ -111,6 +166,7 @@ export function createKubeVirtController(
     if (seen && isManagedByKeelson(seen)) {
       if (!seen.metadata.deletionTimestamp) await world.api.remove(VIRTUAL_MACHINES, seen)
     } else if (!instance) {
+      await places.label(machine.meta!.name)
       await unplug(machine, kubeVirtVmKey(machine).split('/')[0]!)
       await calls.reportVirtualMachine({ name: machine.meta!.name, gone: true })
     }
@@ -125,6 +181,7 @@ export function createKubeVirtController(
     },
     async reconcile(name) {
       const machine = virtualMachines.all().get(name)
+      if (!machine) await places.label(name)
       if (!machine || isRunElsewhere(machine)) return undefined
       const found = await engine.find()
       const key = kubeVirtVmKey(machine)

@@ -5,6 +5,7 @@ import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
 import { HOSTNAME_LABEL, isMigrationReplaceable } from './foreign-migration.ts'
 import { hasEnded, type KubeVirtVmi, MIGRATIONS, type Migration } from './objects.ts'
+import { refusalOf } from './refusal.ts'
 import { affinityAdmits, type MigrationTarget, type VmNodeMapping } from './vm-nodes.ts'
 
 /** Label by which KubeVirt finds a VM's migrations. */
@@ -75,6 +76,8 @@ function isEvicted({ spec, status }: KubeVirtVmi): boolean {
 
 /** KubeVirt propagates a new placement to a running VM within this time, if at all. */
 const TAKEN_OVER_MS = 30_000
+/** How long a drain waits before it retries a migration that KubeVirt has refused. */
+const REFUSED_MS = 60_000
 
 /**
  * Returns a function that carries out a migration requested by the coordinator or a node drain.
@@ -86,20 +89,34 @@ export function createMigrationReconciler(
 ) {
   /** When each VM began waiting for KubeVirt to pick up its new placement. */
   const waiting = new Map<string, number>()
+  const refusals = new Map<string, { readonly message: string; readonly at: number }>()
+
+  /** Creates a migration; returns KubeVirt's refusal, if any. */
+  async function start(name: string, migration: Migration): Promise<string> {
+    const cause = await api.create(MIGRATIONS, migration).then(() => '', refusalOf)
+    const message = cause && `KubeVirt refuses the migration: ${cause}`
+    if (message) refusals.set(name, { message, at: now() })
+    return message
+  }
 
   /** Asks the coordinator for the move that Kubernetes wants, if any; returns its refusal. */
   async function requestMove(name: string, instance: KubeVirtVmi, there: readonly Migration[]) {
     const foreign = there.find(isMigrationReplaceable)
-    if (!foreign && !isEvicted(instance)) return ''
+    if (!foreign && !isEvicted(instance)) {
+      refusals.delete(name)
+      return ''
+    }
+    const cause = foreign
+      ? `migration ${foreign.metadata.name} is waiting`
+      : `${instance.status?.nodeName} is being drained`
+    const refusal = refusals.get(name)
+    if (refusal && now() - refusal.at < REFUSED_MS) return `${cause}: ${refusal.message}`
     const hostname = foreign?.spec.addedNodeSelector?.[HOSTNAME_LABEL]
     try {
       const toNode = hostname ? places.hostNamed(hostname) : ''
       await cluster.api.virtualMachines.moveVirtualMachine({ name, toNode })
       return ''
     } catch (error) {
-      const cause = foreign
-        ? `migration ${foreign.metadata.name} is waiting`
-        : `${instance.status?.nodeName} is being drained`
       return `${cause}: ${KeelsonError.from(error).message}`
     }
   }
@@ -109,7 +126,7 @@ export function createMigrationReconciler(
     waiting.set(name, since)
     if (now() - since < TAKEN_OVER_MS) return ''
     waiting.delete(name)
-    return `KubeVirt cannot migrate the VM to ${node}: set vmRolloutStrategy LiveUpdate in its configuration`
+    return `KubeVirt cannot migrate the VM to ${node}: restart the VM once, or undo its pending changes and use vmRolloutStrategy LiveUpdate`
   }
 
   async function migrationsOf({ metadata: { name, namespace } }: KubeVirtVmi) {
@@ -129,7 +146,7 @@ export function createMigrationReconciler(
     const there = target || isMigrating ? await migrationsOf(instance) : []
     const { begin, end, trouble } = planMigration(instance, there, target, now())
     for (const one of end) await api.remove(MIGRATIONS, one)
-    if (begin) await api.create(MIGRATIONS, begin)
+    if (begin) return start(name, begin)
     return vm.status!.targetNode ? trouble : requestMove(name, instance, there)
   }
 }

@@ -18,3 +18,11 @@ export function kubeVirtVmKey({ meta }: VirtualMachine): string {
 export function isAdoptedVm(object: KubernetesObject | undefined): boolean {
   return object?.kind === VIRTUAL_MACHINES.kind
 }
+
+/**
+ * The label of the nodes that a VM is assigned to. Its affinity admits them, so the assignment can
+ * change when the affinity cannot: in a pending pod, and while KubeVirt requires a restart.
+ */
+export function assignmentLabel(vm: string): string {
+  return `vm.keelson.io/${vm}`
+}

@@ -56,6 +56,7 @@ interface InstanceSpec {
     readonly nodeAffinity?: {
       readonly requiredDuringSchedulingIgnoredDuringExecution?: {
         readonly nodeSelectorTerms: readonly {
+          readonly matchExpressions?: readonly object[]
           readonly matchFields?: readonly { readonly values?: readonly string[] }[]
         }[]
       }

@@ -65,3 +65,12 @@ it('tells where it runs, since when, with which addresses, and what hinders it',
     addresses: [{ interface: 'default', ipAddresses: ['10.0.0.7'] }],
   })
 })
+
+it.each([
+  ['PausedIOError', /^paused by an I\/O error/],
+  ['PausedByUser', /^paused outside Keelson/],
+  ['PausedByMigrationMonitor', /^$/],
+])('reports the pause %s', (reason, message) => {
+  const conditions = [{ type: 'Paused', status: 'True', reason }]
+  expect(report(vm('Paused'), instance({ phase: 'Running', conditions }))?.message).toMatch(message)
+})

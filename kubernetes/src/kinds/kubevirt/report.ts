@@ -29,10 +29,9 @@ export function engineReport(
     name: ENGINE,
     phase,
     node: nodeName ? hostOf(nodeName) : '',
-    message: troubleOf([
-      ...(instance?.status?.conditions ?? []),
-      ...(vm?.status?.conditions ?? []),
-    ]),
+    message:
+      pauseOf(instance) ||
+      troubleOf([...(instance?.status?.conditions ?? []), ...(vm?.status?.conditions ?? [])]),
     startedAt: startedAt ? new Date(startedAt) : undefined,
     addresses: interfaces.flatMap(({ ipAddress, ipAddresses = [], name }) => {
       const all = ipAddresses.length > 0 ? [...ipAddresses] : ipAddress ? [ipAddress] : []
@@ -70,6 +69,27 @@ function troubleOf(conditions: readonly KubeVirtCondition[]): string {
       (type === 'Failure' ? status === 'True' : NEEDED.includes(type) && status === 'False'),
   )
   return trouble?.message ?? ''
+}
+
+/** A paused instance stays in the phase Running. The coordinator recognizes the first word. */
+function pauseOf(instance: KubeVirtVmi | undefined): string {
+  const paused = findTrue(instance, 'Paused')
+  if (!paused || paused.reason === 'PausedByMigrationMonitor') return ''
+  return paused.reason === 'PausedIOError'
+    ? "paused by an I/O error: check the VM's volumes and their pools"
+    : 'paused outside Keelson: resume it with "virtctl unpause"'
+}
+
+/** A remark on changes that KubeVirt cannot apply to the running guest; empty without any. */
+export function pendingRestartOf(vm: KubeVirtVm | undefined): string {
+  return findTrue(vm, 'RestartRequired') ? 'pending changes take effect at the next start' : ''
+}
+
+function findTrue(
+  object: KubeVirtVm | KubeVirtVmi | undefined,
+  type: string,
+): KubeVirtCondition | undefined {
+  return object?.status?.conditions?.find((one) => one.type === type && one.status === 'True')
 }
 
 /** Whether the coordinator knows all that a report says. */

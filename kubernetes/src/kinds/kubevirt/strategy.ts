@@ -1,5 +1,20 @@
 /** Converts between KubeVirt run strategies and Keelson run policies. */
 import { RunPolicy } from '@keelson/shared/api'
+import type { KubeVirtVm } from './objects.ts'
+
+/** Annotation with the run strategy that Keelson applied last. */
+export const APPLIED_STRATEGY = 'keelson.io/run-strategy'
+
+/** The run strategy that `virtctl start` or `virtctl stop` sets. */
+export type PowerRequest = 'Always' | 'Halted'
+
+/** The start or stop that a user has asked of KubeVirt directly, if any. */
+export function powerRequestOf({ metadata, spec }: KubeVirtVm): PowerRequest | undefined {
+  const applied = metadata.annotations?.[APPLIED_STRATEGY]
+  if (applied === undefined || applied === spec.runStrategy) return undefined
+  if (spec.runStrategy === 'Halted') return 'Halted'
+  return applied === 'Halted' && spec.runStrategy === 'Always' ? 'Always' : undefined
+}
 
 const POLICIES: Readonly<Record<string, RunPolicy>> = {
   Always: RunPolicy.RUN_POLICY_ALWAYS,

@@ -33,6 +33,8 @@ const guest: Guest = {
   ],
 }
 
+const assigned = { matchExpressions: [{ key: 'vm.keelson.io/shop-web-1', operator: 'Exists' }] }
+
 it('binds a machine to its hosts, its own first', () => {
   const made = buildKubeVirtVm(vm, guest, ['n1', 'n2'])
   expect(made.spec.runStrategy).toBe('Always')
@@ -41,17 +43,27 @@ it('binds a machine to its hosts, its own first', () => {
     matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }],
   })
   expect(rules).toEqual({
-    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [at('n1'), at('n2')] },
+    requiredDuringSchedulingIgnoredDuringExecution: {
+      nodeSelectorTerms: [at('n1'), at('n2'), assigned],
+    },
     preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: at('n1') }],
   })
-  expect(
-    ['n1', 'n3'].map((node) => affinityAdmits({ ...made, spec: made.spec.template.spec }, node)),
-  ).toEqual([true, false])
+  expect(affinityAdmits({ ...made, spec: made.spec.template.spec }, 'n3')).toBe(true)
+  // Instances that an earlier release started have no term for the label.
+  const nodeAffinity = {
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [at('n1')] },
+  }
+  const older = { ...made, spec: { affinity: { nodeAffinity } } }
+  expect(['n1', 'n3'].map((node) => affinityAdmits(older, node))).toEqual([true, false])
 })
 
 it('does not run what has no place', () => {
   const { spec } = buildKubeVirtVm(vm, guest, [])
-  expect([spec.runStrategy, spec.template.spec.affinity]).toEqual(['Halted', undefined])
+  expect(spec.runStrategy).toBe('Halted')
+  // Not even after `virtctl start`, until the coordinator has placed it.
+  expect(spec.template.spec.affinity?.nodeAffinity).toMatchObject({
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [assigned] },
+  })
 })
 
 it('writes the size out unless KubeVirt has the type', () => {

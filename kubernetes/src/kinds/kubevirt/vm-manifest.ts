@@ -7,8 +7,9 @@ import { VM_NAME_LABEL } from '../../cluster/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
 import { domainDevices, domainResources, podNetwork, WINDOWS_DOMAIN_SETTINGS } from './domain.ts'
 import type { Guest } from './guest.ts'
+import { assignmentLabel } from './names.ts'
 import type { KubeVirtVm, KubeVirtVmi } from './objects.ts'
-import { toRunStrategy } from './strategy.ts'
+import { APPLIED_STRATEGY, toRunStrategy } from './strategy.ts'
 
 /** Annotation that an instance inherits from its VM: the start that it belongs to. */
 const STARTS = 'keelson.io/starts'
@@ -35,10 +36,12 @@ export function buildKubeVirtVm(
   const { architecture } = compute
   // The VM "shop/web" is "shop--web" here, and its guest is "web".
   const [, tenant, hostname] = /^(.+?)--([a-z0-9].*)$/.exec(name) ?? []
+  const runStrategy = nodes.length > 0 ? toRunStrategy(spec!.runPolicy) : 'Halted'
+  const annotations = { [APPLIED_STRATEGY]: runStrategy }
   return {
-    metadata: { name, namespace, labels, ...(owner && { ownerReferences: [owner] }) },
+    metadata: { name, namespace, labels, annotations, ...(owner && { ownerReferences: [owner] }) },
     spec: {
-      runStrategy: nodes.length > 0 ? toRunStrategy(spec!.runPolicy) : 'Halted',
+      runStrategy,
       ...(instanceType && {
         instancetype: { kind: 'VirtualMachineClusterInstancetype', name: instanceType },
       }),
@@ -55,7 +58,7 @@ export function buildKubeVirtVm(
           },
         },
         spec: {
-          ...(nodes.length > 0 && { affinity: { nodeAffinity: affinityTo(nodes) } }),
+          affinity: { nodeAffinity: affinityTo(meta!.name, nodes) },
           ...(architecture && { architecture }),
           ...(hostname && tenant === meta!.tenant && { hostname }),
           // A node drain waits while Keelson migrates the VM to a node with capacity.
@@ -76,6 +79,15 @@ export function buildKubeVirtVm(
   }
 }
 
+/** A merge patch with only the power state and placement of a VM. */
+export function powerAndPlacement({ metadata, spec }: KubeVirtVm, seen: KubeVirtVm): object {
+  const { runStrategy, template } = spec
+  return {
+    metadata: { annotations: metadata.annotations, resourceVersion: seen.metadata.resourceVersion },
+    spec: { runStrategy, template: { ...template, spec: { affinity: template.spec.affinity } } },
+  }
+}
+
 function firmwareOf({ bootloader, uuid }: Guest) {
   // What is signed is checked in a mode of the CPU that the guest cannot enter by itself.
   const isSecure = bootloader && 'efi' in bootloader && bootloader.efi.secureBoot
@@ -85,14 +97,18 @@ function firmwareOf({ bootloader, uuid }: Guest) {
   }
 }
 
-/** Only these nodes, the first before the others. */
-function affinityTo(nodes: readonly string[]) {
+/** Only these nodes, preferably the first, and those that the VM is assigned to later. */
+function affinityTo(vm: string, nodes: readonly string[]) {
   const terms = nodes.map((node) => ({
     matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }],
   }))
+  const assigned = { matchExpressions: [{ key: assignmentLabel(vm), operator: 'Exists' }] }
+  const nodeSelectorTerms = [...terms, assigned]
   return {
-    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms },
-    preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: terms[0] }],
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms },
+    preferredDuringSchedulingIgnoredDuringExecution: [
+      { weight: 100, preference: nodeSelectorTerms[0] },
+    ],
   }
 }
 

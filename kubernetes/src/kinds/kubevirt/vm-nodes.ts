@@ -1,8 +1,9 @@
 /** Translates the Keelson nodes of a VM to Kubernetes nodes. */
-import { ConditionStatus, type VirtualMachine } from '@keelson/shared/api'
+import { ConditionStatus, type VirtualMachine, VirtualMachinePhase } from '@keelson/shared/api'
 import type { ControllerContext } from '../context.ts'
-import { watchNodeMapping } from '../node/index.ts'
+import { NODES, watchNodeMapping } from '../node/index.ts'
 import { HOSTNAME_LABEL } from './foreign-migration.ts'
+import { assignmentLabel } from './names.ts'
 import type { KubeVirtVmi } from './objects.ts'
 
 /** A node that a VM is to go to. */
@@ -23,6 +24,8 @@ export interface VmNodeMapping {
    * elsewhere.
    */
   of(vm: VirtualMachine): readonly string[]
+  /** Keeps the assignment label on a VM's node and migration target only; without `vm`, on none. */
+  label(name: string, vm?: VirtualMachine): Promise<void>
   /** Whether it is to be stopped, and to start elsewhere. */
   mustStop(vm: VirtualMachine): boolean
   /** Where it is to be migrated; undefined if it is not. */
@@ -46,11 +49,22 @@ export function watchVmNodeMapping(world: ControllerContext): VmNodeMapping {
     listed,
     mustStop,
     of(vm) {
-      const { node, standbyNode, targetNode } = vm.status!
+      const { node, phase, standbyNode, targetNode } = vm.status!
       if (node === '' || mustStop(vm)) return []
-      return [...new Set([node, targetNode, standbyNode])].flatMap((host) =>
+      // Only the coordinator knows when the guest on an unreachable node has stopped.
+      const standby = phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_UNKNOWN ? '' : standbyNode
+      return [...new Set([node, targetNode, standby])].flatMap((host) =>
         host === '' ? [] : nodesOf(host),
       )
+    },
+    async label(name, vm) {
+      const label = assignmentLabel(name)
+      const hosts = [vm?.status?.node, vm?.status?.targetNode]
+      for (const [node, { metadata }] of all()) {
+        const value = hosts.includes(hostOf(node)) ? '' : null
+        if ((metadata.labels?.[label] ?? null) !== value)
+          await world.api.patch(NODES, node, { metadata: { labels: { [label]: value } } })
+      }
     },
     target(vm) {
       const { targetNode } = vm.status!
@@ -73,7 +87,7 @@ function mustStop({ status }: VirtualMachine): boolean {
   return targetNode !== '' && live?.status === ConditionStatus.CONDITION_STATUS_FALSE
 }
 
-/** Whether a running VM is allowed on a node: its affinity is what it was started with. */
+/** Whether a running VM is allowed on a node, by its name or by the assignment label. */
 export function affinityAdmits({ spec }: KubeVirtVmi, node: string): boolean {
   const rule = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
   const terms = rule?.nodeSelectorTerms ?? []

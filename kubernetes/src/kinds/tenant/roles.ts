@@ -85,6 +85,7 @@ const RULES: Readonly<Record<AccessLevel, readonly Rule[]>> = {
       ],
       verbs: READ,
     },
+    { apiGroups: ['cdi.kubevirt.io'], resources: ['datavolumes'], verbs: READ },
     { apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs: READ },
     { apiGroups: ['networking.k8s.io'], resources: ['ingresses'], verbs: READ },
     { apiGroups: ['snapshot.storage.k8s.io'], resources: ['volumesnapshots'], verbs: READ },
@@ -119,6 +120,11 @@ const RULES: Readonly<Record<AccessLevel, readonly Rule[]>> = {
     { apiGroups: [''], resources: ['events', 'pods', 'services'], verbs: ['delete'] },
     { apiGroups: [''], resources: ['persistentvolumeclaims'], verbs: CHANGE },
     { apiGroups: ['snapshot.storage.k8s.io'], resources: ['volumesnapshots'], verbs: CHANGE },
+    {
+      apiGroups: ['upload.cdi.kubevirt.io'],
+      resources: ['uploadtokenrequests'],
+      verbs: ['create'],
+    },
   ],
   'super-admin': [
     { apiGroups: [APPS_GROUP], resources: ['*'], verbs: ['*'] },
