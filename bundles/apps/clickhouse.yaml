@@ -3,6 +3,7 @@ kind: ClickHouse
 plural: clickhouses
 prefix: clickhouse-
 description: A sharded and replicated ClickHouse database.
+testStatus: Simulated
 
 spec:
   shards: { type: integer, minimum: 1, maximum: 64, default: 1, description: Number of shards. }
@@ -105,6 +106,11 @@ values:
   keepers: >-
     ${range(spec.clickhouseKeeper.enabled ? spec.clickhouseKeeper.replicas : 0)
     .map(i, "chk-" + keeper + "-cluster1-0-" + string(i))}
+  allKeepers: ${range(7).map(i, "chk-" + keeper + "-cluster1-0-" + string(i))}
+  # Keepers that were removed before the app owned their claims.
+  formerKeepers: >-
+    ${allKeepers.filter(one, !(one in keepers) &&
+    !live[?"disk-" + one].?metadata.?ownerReferences.hasValue())}
   readyServers: ${servers.filter(one, live[?one].?status.?readyReplicas.orValue(0) == 1).size()}
   readyKeepers: ${keepers.filter(one, live[?one].?status.?readyReplicas.orValue(0) == 1).size()}
   # The operator reports no observedGeneration, but lists the tasks that it has completed. The
@@ -125,6 +131,8 @@ reads:
       apiVersion: v1
       kind: PersistentVolumeClaim
       metadata: { name: "data-volume-template-${one}-0" }
+  $for one in allKeepers:
+    disk-${one}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "default-${one}-0" } }
 
 objects:
   credentials:
@@ -224,7 +232,7 @@ objects:
                     volumeMounts: [*data]
 
   # Disks that the operator keeps become the app's, and go with it.
-  $for one in servers:
+  $for one in servers + keepers + formerKeepers:
     $if "disk-" + one in live:
       disk-${one}:
         apiVersion: v1
@@ -362,6 +370,10 @@ ready: >-
 progress: >-
   ${readyServers} of ${servers.size()} servers${readyKeepers == keepers.size() ? ""
   : " and " + string(readyKeepers) + " of " + string(keepers.size()) + " keepers"} are ready
+
+warnings:
+  - $if live.?installation.?status.?status.orValue("") == "Aborted": >-
+      the operator has aborted the change: ${live.installation.status.?error.orValue("see its log")}
 
 monitoring:
   job: ${tenant}/${name}

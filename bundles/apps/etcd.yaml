@@ -3,6 +3,7 @@ kind: Etcd
 plural: etcds
 prefix: ""
 description: An etcd cluster for the control planes of the tenant's Kubernetes clusters.
+testStatus: Simulated
 
 spec:
   version:
@@ -24,7 +25,28 @@ spec:
         message: has to be odd, since an even member count adds no fault tolerance
   resources: { is: resources }
 
+values:
+  sizes: ${sizing(spec.resources, "t1.small")}
+  members: ${live.?members.?items.orValue([])}
+  # The operator gives a new version, size or resources only to new members.
+  outdated: >-
+    ${members.filter(one, one.spec.version != spec.version || !hasLimits(one.spec, sizes) ||
+    bytesOf(one.spec.storage.size) != bytesOf(spec.size))}
+  oldest: '${outdated.size() > 0 ? outdated[0].spec : dyn({})}'
+  readyMembers: ${live.?cluster.?status.?readyMembers.orValue(0)}
+  isSettled: >-
+    ${readyMembers == spec.replicas && members.size() == spec.replicas &&
+    members.all(one, !has(one.metadata.deletionTimestamp) && one.?status.?isVoter.orValue(false))}
+  nextStep: >-
+    ${outdated.size() == 0 || !isSettled ? "" : spec.replicas == 1
+    ? ": set replicas to 3, so that the member can be replaced"
+    : ": replace one with kubectl delete etcdmember " + outdated[0].metadata.name}
+
 reads:
+  members:
+    apiVersion: etcd-operator.cozystack.io/v1alpha2
+    kind: EtcdMember
+    metadata: { labels: { etcd-operator.cozystack.io/cluster: "${name}" } }
   # What was there before, such as Cozystack's.
   before:
     apiVersion: etcd-operator.cozystack.io/v1alpha2
@@ -81,7 +103,11 @@ objects:
       version: ${spec.version}
       replicas: ${spec.replicas}
       storage: { size: "${spec.size}", storageClassName: "${given(spec.storageClass)}" }
-      resources: ${sizing(spec.resources, "t1.small")}
+      resources: ${sizes}
+      # A first start that misses its deadline never recovers. Later, the default deadline is what
+      # lets a corrected spec replace one that is stuck.
+      $if live.?before.?status.?clusterID.orValue("") == "":
+        progressDeadlineSeconds: 31536000
       additionalMetadata:
         labels:
           $for key, value in labels:
@@ -143,8 +169,15 @@ objects:
         selector: { matchLabels: "${labels}" }
         podMetricsEndpoints: [{ port: metrics }]
 
-ready: live.cluster.status.readyMembers == spec.replicas
-progress: ${live.?cluster.?status.?readyMembers.orValue(0)} of ${spec.replicas} servers are ready
+ready: readyMembers == spec.replicas && outdated.size() == 0
+progress: >-
+  ${readyMembers} of ${spec.replicas} servers are ready${outdated.size() == 0 ? ""
+  : ", " + string(outdated.size()) + " with an earlier version, size or resources"}${nextStep}
+
+warnings:
+  - $for condition in live.?cluster.?status.?conditions.orValue([]).filter(c, c.type == "Progressing"):
+      - $if condition.reason in ["BootstrapFailed", "DeadlineExceeded"]:
+          - "the operator has given up: ${condition.message}"
 
 cleanup:
   - { apiVersion: v1, kind: PersistentVolumeClaim, labels: "${labels}" }
@@ -173,8 +206,8 @@ monitoring:
       unit: s
 
 show:
-  version: ${spec.version}
-  storage: ${spec.replicas} × ${spec.size}
+  version: ${oldest.?version.orValue(spec.version)}
+  storage: ${spec.replicas} × ${oldest.?storage.?size.orValue(spec.size)}
   services: ["${name}-client"]
 
 example:

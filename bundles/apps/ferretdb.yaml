@@ -3,6 +3,7 @@ kind: FerretDB
 plural: ferretdbs
 prefix: ferretdb-
 description: A MongoDB-compatible database backed by PostgreSQL.
+testStatus: Tested
 
 spec:
   replicas:

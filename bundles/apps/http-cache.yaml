@@ -3,6 +3,7 @@ kind: HTTPCache
 plural: httpcaches
 prefix: http-cache-
 description: A caching HTTP reverse proxy.
+testStatus: Tested
 
 spec:
   size: { is: size, default: 10Gi, description: Volume size per cache replica. }

@@ -3,9 +3,23 @@ kind: Kafka
 plural: kafkas
 prefix: kafka-
 description: A Kafka cluster with managed topics.
+testStatus: Untested
 
 spec:
   external: { is: external }
+  allowAnonymous:
+    type: boolean
+    description: >-
+      Let external clients connect without a password. Off by default, except in apps that were
+      exposed before Keelson 0.4.0.
+  users:
+    is: byName
+    description: >-
+      External users by name, with full access. Each logs in with SCRAM-SHA-512 as
+      kafka-APP-user-NAME, which is also the name of its Secret. Omitted passwords are generated.
+    additionalProperties:
+      properties:
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
   tls:
     description: TLS for external clients. TLS is always available inside the cluster.
     properties:
@@ -49,13 +63,22 @@ spec:
           pattern: "^[A-Za-z0-9._-]*[A-Za-z0-9]$"
           description: Name.
         partitions:
-          {
-            type: integer,
-            minimum: 1,
-            maximum: 10000,
-            description: Number of partitions; can only increase.,
-          }
-        replicas: { type: integer, minimum: 1, maximum: 32, description: Replication factor. }
+          type: integer
+          minimum: 1
+          maximum: 10000
+          description: Number of partitions; can only increase.
+          x-kubernetes-validations:
+            - { rule: self >= oldSelf, message: Kafka cannot remove partitions from a topic }
+        replicas:
+          type: integer
+          minimum: 1
+          maximum: 32
+          description: Replication factor; cannot change.
+          x-kubernetes-validations:
+            - rule: self == oldSelf
+              message: >-
+                the replication factor of a topic cannot change; create a new topic, or omit the
+                field to keep the current factor
         config:
           {
             type: object,
@@ -77,6 +100,13 @@ values:
     .orValue("") == "own")}
   group: 'kafka.strimzi.io/${isNew ? "v1" : "v1beta2"}'
   state: "${isNew ? live.?running.?status.orValue({}) : live.?cluster.?status.orValue({})}"
+  # An upgrade must not lock out the clients of a listener that an earlier release left open.
+  before: ${live.?running.or(live.?runningBeta).orValue({})}
+  wasOpen: >-
+    ${!("apps.keelson.io/auth" in before.?metadata.?annotations.orValue({})) &&
+    before.?spec.?kafka.?listeners.orValue([])
+    .exists(one, one.name == "external" && !has(one.authentication))}
+  isOpen: ${spec.external && spec.?allowAnonymous.orValue(wasOpen)}
   pools:
     $if isNew:
       brokers: { role: broker, own: "${spec.kafka}" }
@@ -88,6 +118,7 @@ reads:
     kind: CustomResourceDefinition
     metadata: { name: kafkas.kafka.strimzi.io }
   running: { apiVersion: kafka.strimzi.io/v1, kind: Kafka, metadata: { name: "${name}" } }
+  runningBeta: { apiVersion: kafka.strimzi.io/v1beta2, kind: Kafka, metadata: { name: "${name}" } }
 
 objects:
   metrics:
@@ -142,8 +173,9 @@ objects:
     kind: Kafka
     metadata:
       name: ${name}
-      $if isNew:
-        annotations: { apps.keelson.io/controllers: own }
+      annotations:
+        $if isNew: { apps.keelson.io/controllers: own }
+        $if spec.?allowAnonymous.orValue(false): { apps.keelson.io/auth: anonymous }
     spec:
       kafka:
         $if !isNew:
@@ -175,6 +207,8 @@ objects:
               port: 9094
               type: loadbalancer
               tls: ${spec.tls.?enabled.orValue(true)}
+              $if !isOpen:
+                authentication: { type: scram-sha-512 }
               configuration: { externalTrafficPolicy: Local, allocateLoadBalancerNodePorts: false }
         config:
           default.replication.factor: ${copies}
@@ -182,6 +216,8 @@ objects:
           offsets.topic.replication.factor: ${copies}
           transaction.state.log.replication.factor: ${copies}
           transaction.state.log.min.isr: ${inSync}
+          # Ends the open connections of a removed user.
+          $if spec.external && !isOpen: { connections.max.reauth.ms: 3600000 }
         metricsConfig: &exporter
           type: jmxPrometheusExporter
           valueFrom: { configMapKeyRef: { name: "${name}-metrics", key: config.yml } }
@@ -211,6 +247,30 @@ objects:
         template:
           pod: { metadata: { labels: { policy.cozystack.io/allow-to-apiserver: "true" } } }
 
+  $if spec.users.size() > 0:
+    credentials:
+      apiVersion: v1
+      kind: Secret
+      metadata: { name: "${name}-credentials" }
+      stringData:
+        $for user, settings in spec.users:
+          ${user}: ${given(settings.password).orValue(password(user))}
+  $for user, settings in spec.users:
+    user-${user}:
+      apiVersion: ${group}
+      kind: KafkaUser
+      metadata:
+        name: ${name}-user-${kebab(user)}
+        labels: { strimzi.io/cluster: "${name}" }
+        annotations:
+          apps.keelson.io/wait-for: Ready
+          # The operator does not watch the Secret.
+          checksum/password: ${sha256(password("-sum") + settings.password)}
+      spec:
+        authentication:
+          type: scram-sha-512
+          password: { valueFrom: { secretKeyRef: { name: "${name}-credentials", key: "${user}" } } }
+
   $for topic in spec.topics:
     topic-${topic.name}:
       apiVersion: ${group}
@@ -239,6 +299,24 @@ progress: >-
   ${state.?conditions.orValue([]).filter(c, c.type == "NotReady")
   .map(c, has(c.message) ? c.message : "").join()}
 
+warnings:
+  - $if isOpen: >-
+      exposed without authentication: add users, then set allowAnonymous to false
+  - $if spec.external && !isOpen && spec.users.size() == 0: >-
+      no external client can log in: add users, or set allowAnonymous
+  # Strimzi skips such changes and stays Ready.
+  - $for condition in state.?conditions.orValue([]):
+      - $if condition.?reason.orValue("").matches("^((Kafka|ZooKeeper)Storage|PvcResizing|ScaleDown)"):
+          - ${condition.message}
+
+# The topic operator is deleted with the brokers, so it cannot release the topics.
+cleanup:
+  - $for version in ["v1", "v1beta2"]:
+      apiVersion: kafka.strimzi.io/${version}
+      kind: KafkaTopic
+      labels: ${labels}
+      finalizers: [strimzi.io/topic-operator]
+
 monitoring:
   job: ${tenant}/${name}
   alerts:
@@ -262,13 +340,17 @@ monitoring:
 show:
   version: ${state.?kafkaVersion.orValue("")}
   storage: ${spec.kafka.replicas} × ${spec.kafka.size}
-  secrets: ["${name}-cluster-ca-cert", "${name}-clients-ca-cert"]
+  secrets:
+    - ${name}-cluster-ca-cert
+    - ${name}-clients-ca-cert
+    - $for user in spec.users: ["${name}-user-${kebab(user)}"]
   services:
     - ${name}-kafka-bootstrap
     - $if spec.external: ${name}-kafka-external-bootstrap
 
 example:
   external: true
+  users: { ann: {} }
   tls: { enabled: true }
   kafka: { replicas: 5, size: 100Gi, resourcesPreset: s1.medium }
   zookeeper: { replicas: 3, size: 10Gi }

@@ -4,6 +4,7 @@ plural: kuberneteses
 prefix: kubernetes-
 shortNames: [k8s]
 description: A managed Kubernetes cluster for the tenant.
+testStatus: Simulated
 
 spec:
   version:
@@ -419,7 +420,8 @@ values:
   helpers:
     cloud:
       - name: cloud
-        image: quay.io/kubevirt/kubevirt-cloud-controller-manager:v0.6.0
+        # Upstream's 0.6.0 crashes on an endpoint without a node name.
+        image: ghcr.io/cozystack/cozystack/kubevirt-cloud-provider:v1.6.2
         command: [/bin/kubevirt-cloud-controller-manager]
         args:
           - --cloud-provider=kubevirt

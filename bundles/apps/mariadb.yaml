@@ -3,16 +3,19 @@ kind: MariaDB
 plural: mariadbs
 prefix: mariadb-
 description: A replicated MariaDB database with backups.
+testStatus: Simulated
 
 spec:
   replicas:
-    {
-      type: integer,
-      minimum: 1,
-      maximum: 16,
-      default: 2,
-      description: Number of replicas including the primary.,
-    }
+    type: integer
+    minimum: 1
+    maximum: 16
+    default: 2
+    description: Number of replicas including the primary. A single server cannot gain replicas.
+    x-kubernetes-validations:
+      - rule: oldSelf > 1 || self == 1
+        message: >-
+          replicas added to a single server would not get its data; create a new app and copy the data
   version:
     {
       type: string,
@@ -25,6 +28,17 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
+  binlogRetentionHours:
+    type: integer
+    minimum: 1
+    maximum: 2376
+    description: >-
+      How long binary logs are kept for replicas: 72 by default, and unlimited in apps created before
+      Keelson 0.4.0. From v11.4, they are also limited to a quarter of size. A change restarts the
+      servers.
+  allowRootPasswordChange:
+    type: boolean
+    description: Accept a change of users.root.password that you have already made with ALTER USER.
   users:
     is: byName
     description: Users by name. Omitted passwords are generated.
@@ -75,6 +89,13 @@ spec:
 rules:
   - rule: "!self.backup.enabled || self.backup.s3Bucket.matches('^(https?://)?[^/]+/[^/]+')"
     message: backup.s3Bucket has to name a server and a bucket, such as s3.example.org/bucket
+  - rule: >-
+      has(self.allowRootPasswordChange) && self.allowRootPasswordChange ||
+      ('root' in self.users ? self.users['root'].password : '') ==
+      ('root' in oldSelf.users ? oldSelf.users['root'].password : '')
+    message: >-
+      changing users.root.password would lock the operator out; change it with ALTER USER first, and
+      set allowRootPasswordChange
 
 values:
   releases: { v11.8: "11.8.5", v11.4: "11.4.9", v10.11: "10.11.15", v10.6: "10.6.24" }
@@ -85,8 +106,29 @@ values:
   place: '${bucket[bucket.size() - 1].split("/", 3)}'
   outside:
     { type: LoadBalancer, externalTrafficPolicy: Local, allocateLoadBalancerNodePorts: false }
+  conditions: ${live.?cluster.?status.?conditions.orValue([])}
+  # A new setting restarts the servers, which an upgrade of Keelson must not do.
+  expiresLogs: >-
+    ${spec.replicas > 1 && (has(spec.binlogRetentionHours) || !("cluster" in live) ||
+    "apps.keelson.io/binlogs" in live.cluster.?metadata.?annotations.orValue({}))}
+  # From 11.4, a server without replicas of its own keeps all logs by default.
+  logSettings: |
+    binlog_expire_logs_seconds=${spec.?binlogRetentionHours.orValue(72) * 3600}
+    max_binlog_size=64M
+    loose_max_binlog_total_size=${bytesOf(spec.size) / 4}
+    loose_slave_connections_needed_for_purge=0
+  # The claims of removed replicas, if the operator refuses to add replicas because of them.
+  staleClaims: >-
+    ${range(spec.replicas).filter(at, at >= live.?servers.?spec.?replicas.orValue(16) &&
+    "disk-" + string(at) in live &&
+    conditions.exists(c, c.?message.orValue("").contains("PVCs already exist")))
+    .map(at, "storage-" + name + "-" + string(at))}
+  stuckGrants: >-
+    ${live.?grants.?items.orValue([])
+    .filter(one, has(one.metadata.deletionTimestamp) && "ALL PRIVILEGES" in one.spec.privileges)}
 
 reads:
+  grants: { apiVersion: k8s.mariadb.com/v1alpha1, kind: Grant, metadata: { labels: "${labels}" } }
   servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "${name}" } }
   # The operator makes it for the Backup.
   backupRuns: { apiVersion: batch/v1, kind: CronJob, metadata: { name: "${name}" } }
@@ -107,7 +149,10 @@ objects:
   cluster:
     apiVersion: k8s.mariadb.com/v1alpha1
     kind: MariaDB
-    metadata: { name: "${name}" }
+    metadata:
+      name: ${name}
+      $if expiresLogs:
+        annotations: { apps.keelson.io/binlogs: expire }
     spec:
       replicas: ${spec.replicas}
       replicasAllowEvenNumber: true
@@ -118,11 +163,12 @@ objects:
         storageClassName: ${given(spec.storageClass)}
         resizeInUseVolumes: true
       resources: ${sizes}
-      myCnf: |
+      myCnf: |-
         [mariadb]
         innodb_buffer_pool_size=${bufferPool}
         innodb_flush_method=O_DIRECT
         max_allowed_packet=64M
+        ${expiresLogs ? logSettings : ""}
       # Whoever is killed while it makes its first files never gets a root password.
       startupProbe: { failureThreshold: 60, periodSeconds: 10 }
       inheritMetadata: { labels: "${labels}" }
@@ -148,13 +194,15 @@ objects:
         primaryService: ${outside}
 
   # Disks that the operator makes would stay when the app goes, and the next of its name would begin
-  # with them: here they become the app's. Those of servers that went may have what others lack.
+  # with them: here they become the app's. Those of servers that went may have what others lack:
+  # they stay as spare disks.
   $for at in range(16):
     $if "disk-" + string(at) in live:
-      disk-${at}:
-        apiVersion: v1
-        kind: PersistentVolumeClaim
-        metadata: { name: "storage-${name}-${at}" }
+      $if at < spec.replicas || !("ownerReferences" in live["disk-" + string(at)].metadata):
+        disk-${at}:
+          apiVersion: v1
+          kind: PersistentVolumeClaim
+          metadata: { name: "storage-${name}-${at}" }
 
   # How a new server gets its data; nothing is made before one is added.
   copy:
@@ -251,12 +299,50 @@ objects:
             accessKeyIdSecretKeyRef: { name: "${name}-backup-s3", key: accessKey }
             secretAccessKeySecretKeyRef: { name: "${name}-backup-s3", key: secretKey }
 
+# The operator ends an admin's Grant with "REVOKE ALL PRIVILEGES, GRANT OPTION ON", a syntax error.
+# With the privileges listed one by one, the statement is valid.
+patches:
+  - $for grant in stuckGrants:
+      apiVersion: k8s.mariadb.com/v1alpha1
+      kind: Grant
+      metadata: { name: "${grant.metadata.name}", uid: "${grant.metadata.uid}" }
+      spec:
+        privileges:
+          - ALTER
+          - ALTER ROUTINE
+          - CREATE
+          - CREATE ROUTINE
+          - CREATE TEMPORARY TABLES
+          - CREATE VIEW
+          - DELETE
+          - DELETE HISTORY
+          - DROP
+          - EVENT
+          - EXECUTE
+          - INDEX
+          - INSERT
+          - LOCK TABLES
+          - REFERENCES
+          - SELECT
+          - SHOW VIEW
+          - TRIGGER
+          - UPDATE
+          - $if !spec.version.startsWith("v10."): SHOW CREATE ROUTINE
+
 ready: >-
   live.cluster.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
   live.servers.spec.replicas == spec.replicas &&
   live.servers.spec.template.spec.containers.exists(c,
   c.image.endsWith(releases[spec.version]) && hasLimits(c, sizes))
-progress: '${live.?cluster.?status.?conditions.orValue([]).filter(c, c.type == "Ready").map(c, c.message).join()}'
+progress: >-
+  ${staleClaims.size() > 0
+  ? "new replicas need empty volumes: kubectl delete pvc " + staleClaims.join(" ")
+  : conditions.filter(c, c.type == "Ready").map(c, c.?message.orValue("")).join()}
+
+warnings:
+  - $if spec.replicas > 1 && !expiresLogs: >-
+      binary logs never expire and will fill the volumes: set binlogRetentionHours, which restarts
+      the servers
 
 monitoring:
   job: ${name}-metrics

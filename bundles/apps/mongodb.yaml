@@ -3,6 +3,7 @@ kind: MongoDB
 plural: mongodbs
 prefix: mongodb-
 description: A replicated MongoDB database with optional sharding.
+testStatus: Simulated
 
 spec:
   replicas:

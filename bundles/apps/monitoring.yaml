@@ -3,6 +3,7 @@ kind: Monitoring
 plural: monitorings
 prefix: ""
 description: Metrics, logs and alerts for a tenant and its descendants.
+testStatus: Untested
 
 spec:
   host:
@@ -338,7 +339,10 @@ objects:
       datasource: { url: "${select}" }
       remoteRead: { url: "${select}" }
       remoteWrite: { url: "${insert}" }
-      notifiers: [{ url: "http://vmalertmanager-${name}.${tenant}.svc:9093" }]
+      # Alertmanagers share silences and notifications, but not alerts.
+      notifiers:
+        - $for at in range(2):
+            url: http://vmalertmanager-${name}-${at}.vmalertmanager-${name}.${tenant}.svc:9093
       selectAllByDefault: ${isTop}
       $if !isTop:
         ruleNamespaceSelector: ${ours}
@@ -469,6 +473,11 @@ progress: >-
   ${spec.metricsStorages.filter(store,
   live[?"metrics-" + store.name].?status.?updateStatus.orValue("") == "operational").size()}
   of ${spec.metricsStorages.size()} stores of metrics are ready
+
+warnings:
+  - $for id, object in live:
+      - $if object.?status.?updateStatus.orValue("") == "failed":
+          - 'the operator cannot apply ${id}: ${object.status.?reason.orValue("see its log")}'
 
 show:
   secrets: ["${name}-grafana"]

@@ -3,6 +3,7 @@ kind: NATS
 plural: natses
 prefix: nats-
 description: A NATS messaging cluster with JetStream persistence.
+testStatus: Tested
 
 spec:
   replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
@@ -10,6 +11,11 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
+  allowAnonymous:
+    type: boolean
+    description: >-
+      Expose the app even while authentication is off. Off by default, except in apps that were
+      exposed before Keelson 0.4.0.
   tls:
     description: TLS with certificates from cert-manager.
     properties:
@@ -84,6 +90,22 @@ values:
                 password: ${given(settings.password).orValue(password(user))}
             - $if spec.users.size() == 0: { user: "-locked", password: '${password("-locked")}' }
   file: ${json(merged(config, spec.config.merge))}
+  custom: ${spec.config.merge}
+  needsLogin: >-
+    ${hasAuth || "operator" in custom ||
+    ["user", "users", "token"].exists(key, key in custom.?authorization.orValue({})) ||
+    ["verify", "verify_and_map"].exists(key, custom.?tls[?key].orValue(false) == true) ||
+    custom.?accounts.orValue({}).exists(account, "users" in custom.accounts[account])}
+  appliedAuth: ${live.?servers.?metadata.?annotations[?"apps.keelson.io/auth"].orValue("")}
+  hasAddress: ${live.?service.?spec.?type.orValue("") == "LoadBalancer"}
+  # An upgrade must not cut off the clients of an app that an earlier release exposed.
+  mayBeOpen: ${spec.?allowAnonymous.orValue(hasAddress && appliedAuth == "")}
+  rollout: ${live.?servers.?status.orValue({})}
+  hasOpenPods: >-
+    ${"servers" in live && (appliedAuth != "required" ||
+    rollout.?observedGeneration.orValue(0) < live.servers.metadata.?generation.orValue(0) ||
+    rollout.?currentRevision.orValue("") != rollout.?updateRevision.orValue(""))}
+  isExposed: ${spec.external && (mayBeOpen || needsLogin && (hasAddress || !hasOpenPods))}
 
 reads:
   certificate: { apiVersion: v1, kind: Secret, metadata: { name: "${name}-tls" } }
@@ -131,7 +153,10 @@ objects:
   servers:
     apiVersion: apps/v1
     kind: StatefulSet
-    metadata: { name: "${name}" }
+    metadata:
+      name: ${name}
+      $if needsLogin || has(spec.allowAnonymous):
+        annotations: { apps.keelson.io/auth: '${needsLogin ? "required" : "anonymous"}' }
     spec:
       replicas: ${spec.replicas}
       serviceName: ${name}-headless
@@ -235,7 +260,7 @@ objects:
     kind: Service
     metadata: { name: "${name}" }
     spec:
-      $if spec.external:
+      $if isExposed:
         type: LoadBalancer
         externalTrafficPolicy: Local
         allocateLoadBalancerNodePorts: false
@@ -296,10 +321,14 @@ objects:
         selector: { matchLabels: "${labels}" }
         podMetricsEndpoints: [{ port: metrics }]
 
-ready: live.servers.status.readyReplicas == spec.replicas
-progress: ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+ready: live.servers.status.readyReplicas == spec.replicas && hasAddress == spec.external
+progress: >-
+  ${rollout.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready${
+  spec.external && !needsLogin && !mayBeOpen ? "; external needs users, or allowAnonymous" : ""}
 
 warnings:
+  - $if isExposed && (!needsLogin || "no_auth_user" in custom): >-
+      exposed without authentication: add users, or set external to false
   - $if spec.jetstream.enabled && spec.replicas == 2: >-
       JetStream loses quorum when one of 2 servers is down, as during an update or a node drain:
       set replicas to 3

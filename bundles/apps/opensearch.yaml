@@ -3,6 +3,7 @@ kind: OpenSearch
 plural: opensearches
 prefix: opensearch-
 description: An OpenSearch cluster with optional dashboards.
+testStatus: Simulated
 
 spec:
   replicas: { type: integer, minimum: 1, maximum: 32, default: 3, description: Number of replicas. }

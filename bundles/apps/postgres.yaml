@@ -4,6 +4,7 @@ plural: postgreses
 prefix: postgres-
 shortNames: [pg]
 description: A replicated PostgreSQL database with backups.
+testStatus: Tested
 
 spec:
   replicas:

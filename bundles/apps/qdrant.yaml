@@ -3,6 +3,7 @@ kind: Qdrant
 plural: qdrants
 prefix: qdrant-
 description: A Qdrant vector database.
+testStatus: Untested
 
 spec:
   replicas: { type: integer, minimum: 1, maximum: 32, default: 1, description: Number of replicas. }

@@ -3,6 +3,7 @@ kind: RabbitMQ
 plural: rabbitmqs
 prefix: rabbitmq-
 description: A RabbitMQ cluster with managed users and virtual hosts.
+testStatus: Simulated
 
 spec:
   replicas:
@@ -26,6 +27,11 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
   external: { is: external }
+  allowAnonymous:
+    type: boolean
+    description: >-
+      Also expose the metrics port 15692, which needs no password. Off by default, except in apps
+      that were exposed before Keelson 0.4.0.
   users:
     is: byName
     description: Users by name. Omitted passwords are generated.
@@ -33,7 +39,7 @@ spec:
       properties:
         password: { type: string, maxLength: 1000, default: "", description: The user's password. }
   vhosts:
-    description: Virtual hosts by name.
+    description: Virtual hosts by name. Removing one deletes its queues and messages.
     maxProperties: 100
     additionalProperties:
       properties:
@@ -55,16 +61,46 @@ values:
       ${user}: >-
         ${given(base64(settings.password)).or(live[?"secret-" + user].?data.?password)
         .orValue(base64(password(user)))}
+  # The topology operator imports a password once, and then sets the one in its own copy.
+  inEffect:
+    $for user in spec.users:
+      ${user}: >-
+        ${live[?"copy-" + user].?data.?username.orValue("") == base64(user)
+        ? live["copy-" + user].data.password : passwords[user]}
+  outdated: ${spec.users.filter(user, inEffect[user] != passwords[user])}
+  # Changes made under an earlier release never took effect, so clients still use the old password.
+  changed: >-
+    ${spec.users.filter(user,
+    live[?"secret-" + user].?data.?password.orValue(passwords[user]) != passwords[user] ||
+    "apps.keelson.io/changed" in live[?"secret-" + user].?metadata.?annotations.orValue({}))}
+  rotating: ${outdated.filter(user, user in changed)}
+
+  wasOpen: >-
+    ${live.?service.?spec.?type.orValue("") == "LoadBalancer" &&
+    !("apps.keelson.io/auth" in live.?cluster.?metadata.?annotations.orValue({}))}
+  isOpen: ${spec.external && spec.?allowAnonymous.orValue(wasOpen)}
+  conditions: ${live.?cluster.?status.?conditions.orValue([])}
+  refusals: ${conditions.filter(c, c.type == "ReconcileSuccess" && c.status == "False")}
 
 reads:
   servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "${name}-server" } }
+  service: { apiVersion: v1, kind: Service, metadata: { name: "${name}" } }
+  $for user in spec.users:
+    copy-${user}:
+      { apiVersion: v1, kind: Secret, metadata: { name: "${name}-${kebab(user)}-user-credentials" } }
 
 objects:
   cluster:
     apiVersion: rabbitmq.com/v1beta1
     kind: RabbitmqCluster
-    metadata: { name: "${name}" }
+    metadata:
+      name: ${name}
+      $if spec.external && (!wasOpen || has(spec.allowAnonymous)):
+        annotations: { apps.keelson.io/auth: '${isOpen ? "anonymous" : "required"}' }
     spec:
+      # By default, publishers are blocked while less than 2 GB is free.
+      $if bytesOf(spec.size) <= bytesOf("2Gi"):
+        rabbitmq: { additionalConfig: "disk_free_limit.absolute = ${bytesOf(spec.size) / 4}" }
       replicas: ${spec.replicas}
       image: docker.io/library/rabbitmq:${releases[spec.version]}-management
       resources: ${sizing(spec.resources, spec.resourcesPreset)}
@@ -84,7 +120,12 @@ objects:
               spec: { containers: [] }
         $if spec.external:
           service:
-            spec: { externalTrafficPolicy: Local, allocateLoadBalancerNodePorts: false }
+            spec:
+              externalTrafficPolicy: Local
+              allocateLoadBalancerNodePorts: false
+              # An override cannot remove a port, but a port that no pod has gets no endpoints.
+              $if !isOpen:
+                ports: [{ name: prometheus, protocol: TCP, port: 15692, targetPort: closed }]
       $if spec.external:
         service: { type: LoadBalancer }
 
@@ -101,16 +142,18 @@ objects:
       metadata:
         name: ${name}-${kebab(user)}-credentials
         labels: { apps.cozystack.io/user-secret: "true" }
+        $if user in changed:
+          annotations: { apps.keelson.io/changed: "true" }
       data: { username: "${base64(user)}", password: "${passwords[user]}" }
     user-${user}:
       apiVersion: rabbitmq.com/v1beta1
       kind: User
       metadata:
         name: ${name}-${kebab(user)}
-        # The operator reads the Secret again only when the User changes. No user's name begins
+        # The operator reads its copy again only when the User changes. No user's name begins
         # with "-"; what is made for it keeps the password from being guessed.
         annotations:
-          config: ${sha256(password("-sum") + passwords[user])}
+          config: ${sha256(password("-sum") + inEffect[user])}
           apps.keelson.io/wait-for: Ready
       spec:
         rabbitmqClusterReference: &cluster { name: "${name}" }
@@ -151,10 +194,31 @@ objects:
         selector: { matchLabels: { app.kubernetes.io/name: "${name}" } }
         podMetricsEndpoints: [{ port: prometheus }]
 
-ready: live.cluster.status.conditions.exists(c, c.type == "AllReplicasReady" && c.status == "True")
+patches:
+  - $for user in rotating:
+      apiVersion: v1
+      kind: Secret
+      metadata: { name: "${name}-${kebab(user)}-user-credentials" }
+      data: { password: "${passwords[user]}" }
+
+ready: >-
+  conditions.exists(c, c.type == "AllReplicasReady" && c.status == "True") &&
+  refusals.size() == 0 && rotating.size() == 0
 progress: >-
-  ${live.?cluster.?status.?conditions.orValue([]).filter(c, c.type == "AllReplicasReady")
-  .map(c, has(c.message) ? c.message : "").join()}
+  ${rotating.size() > 0 ? "the password of " + rotating[0] + " is being changed"
+  : (refusals.size() > 0 ? refusals : conditions.filter(c, c.type == "AllReplicasReady"))
+  .map(c, c.?message.orValue("")).join()}
+
+warnings:
+  - $if isOpen: >-
+      the metrics port is exposed without authentication: set allowAnonymous to false
+  - $for user in outdated.filter(user, !(user in changed)): >-
+      ${user} still logs in with an earlier password: set users.${user}.password to that or a new one
+  - $if spec.replicas == 2: >-
+      2 servers cannot lose one, and with a quorum queue a pod waits a week before it stops: set
+      replicas to 3
+  - $if bytesOf(spec.size) > bytesOf("2Gi") && bytesOf(spec.size) < bytesOf("4Gi"): >-
+      publishers are blocked while less than 2 GB is free: set size to 4Gi or more
 
 monitoring:
   job: ${tenant}/${name}

@@ -3,6 +3,7 @@ kind: Redis
 plural: redises
 prefix: redis-
 description: Redis with automatic failover through Sentinel.
+testStatus: Simulated
 
 spec:
   replicas:
@@ -33,11 +34,12 @@ spec:
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
   authEnabled:
-    {
-      type: boolean,
-      default: true,
-      description: "Require a password. If false, any client that can connect has full access.",
-    }
+    type: boolean
+    default: true
+    description: Require a password; cannot change. If false, any client that can connect has full access.
+    x-kubernetes-validations:
+      - rule: self == oldSelf
+        message: the operator cannot change this on running servers; create a new app and copy the data
 
 values:
   releases: { v8: "8.4.0", v7: "7.4.7" }
@@ -46,8 +48,14 @@ values:
     app.kubernetes.io/part-of: redis-failover
     app.kubernetes.io/component: redis
     app.kubernetes.io/name: ${name}
+  # Earlier releases accepted a change of authEnabled, which locks the operator out of these pods.
+  stuck: >-
+    ${live.?running.?items.orValue([]).filter(pod, spec.authEnabled != pod.spec.containers.exists(c,
+    c.?env.orValue([]).exists(variable, variable.name == "REDIS_PASSWORD")))
+    .map(pod, pod.metadata.name)}
 
 reads:
+  running: { apiVersion: v1, kind: Pod, metadata: { labels: "${pods}" } }
   servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "rfr-${name}" } }
   sentinels: { apiVersion: apps/v1, kind: Deployment, metadata: { name: "rfs-${name}" } }
 
@@ -117,6 +125,13 @@ ready: >-
   c.image.contains(releases[spec.version]) && hasLimits(c, sizes) &&
   c.?env.orValue([]).exists(variable, variable.name == "REDIS_PASSWORD") == spec.authEnabled)
 progress: ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+
+warnings:
+  - $if spec.external && !spec.authEnabled: >-
+      exposed without authentication: set external to false, or move to an app with authEnabled
+  - $if stuck.size() > 0: >-
+      authEnabled is not in effect until you delete the pods ${stuck.join(", ")}, which loses data
+      that is not on a volume
 
 monitoring:
   job: ${tenant}/${name}

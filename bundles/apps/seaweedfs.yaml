@@ -3,6 +3,7 @@ kind: SeaweedFS
 plural: seaweedfses
 prefix: ""
 description: A SeaweedFS object store that backs Bucket apps.
+testStatus: Tested
 
 spec:
   host:

@@ -3,6 +3,7 @@ kind: TCPBalancer
 plural: tcpbalancers
 prefix: tcp-balancer-
 description: A TCP load balancer for HTTP and HTTPS with TLS passthrough.
+testStatus: Tested
 
 spec:
   replicas:

@@ -4,6 +4,7 @@ plural: virtualprivateclouds
 prefix: virtualprivatecloud-
 shortNames: [vpc]
 description: An isolated virtual private cloud (VPC) on Kube-OVN.
+testStatus: Untested
 
 spec:
   subnets:

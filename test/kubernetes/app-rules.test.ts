@@ -220,3 +220,66 @@ it('deletes claims without an owner by label, unless the app is deleted with orp
   expect(await codeOf(`${claims}/partly`)).toBe(200)
   expect(await codeOf(`${CORE}/secrets/orphaned-root`)).toBe(200)
 })
+
+it('refuses the changes that an operator cannot make', async () => {
+  const topics = (change: object) => ({
+    topics: [{ name: 't', partitions: 2, replicas: 2, ...change }],
+  })
+  await order('Kafka', 'fixed', topics({}))
+  await order('Redis', 'fixed', {})
+  await order('MariaDB', 'fixed', { replicas: 1, users: { root: { password: 'a' } } })
+  const users = { root: { password: 'b' } }
+  for (const [kind, spec, expected] of [
+    ['Kafka', topics({ replicas: 3 }), /replicas: .* cannot change/],
+    ['Kafka', topics({ partitions: 1 }), /cannot remove partitions/],
+    ['Kafka', topics({ partitions: 3, replicas: undefined }), /^accepted/],
+    ['Redis', { authEnabled: false }, /authEnabled: .* cannot change/],
+    ['MariaDB', { replicas: 2 }, /would not get its data/],
+    ['MariaDB', { users }, /would lock the operator out/],
+    ['MariaDB', { users: null }, /would lock the operator out/],
+    ['MariaDB', { users, allowRootPasswordChange: true }, /^accepted/],
+  ] as const) {
+    const { body } = await ask('PATCH', `${pathOf(kind, 'fixed')}?dryRun=All`, { spec })
+    expect(body.message ?? 'accepted').toMatch(expected)
+  }
+})
+
+it('deletes the topics of a Kafka app without their operator', async () => {
+  const topic = `${collections.get('kafka.strimzi.io/v1beta2 KafkaTopic')}/kafka-fixed-t`
+  await untilExists(topic)
+  await ask('PATCH', topic, { metadata: { finalizers: ['strimzi.io/topic-operator'] } })
+  await ask('DELETE', pathOf('Kafka', 'fixed'))
+  await expect.poll(() => codeOf(pathOf('Kafka', 'fixed')), POLL).toBe(404)
+  expect(await codeOf(topic)).toBe(404)
+})
+
+it("makes a demoted MariaDB admin's Grant revocable", async () => {
+  const grant = `${collections.get('k8s.mariadb.com/v1alpha1 Grant')}/mariadb-fixed-shop-ann`
+  const setAdmins = (...admin: string[]) =>
+    ask('PATCH', pathOf('MariaDB', 'fixed'), {
+      spec: { databases: { shop: { roles: { admin } } } },
+    })
+  await setAdmins('ann')
+  await expectState('MariaDB', 'fixed').not.toBe('')
+  await ask('PATCH', grant, { metadata: { finalizers: ['grant.k8s.mariadb.com/finalizer'] } })
+  await setAdmins()
+  await expect
+    .poll(async () => (await ask('GET', grant)).body.spec.privileges, POLL)
+    .toContain('INSERT')
+})
+
+it("lets only a tenant's admins upload disks", async () => {
+  const may = async (role: string, verb: string, group: string, resource: string) => {
+    const resourceAttributes = { namespace: SPACE, verb, group, resource }
+    const spec = { user: 'ann', groups: [role], resourceAttributes }
+    const { body } = await ask('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', {
+      spec,
+    })
+    return body.status.allowed
+  }
+  const upload = ['create', 'upload.cdi.kubevirt.io', 'uploadtokenrequests'] as const
+  expect(await may(`${SPACE}-admin`, 'get', 'cdi.kubevirt.io', 'datavolumes')).toBe(true)
+  expect(await may(`${SPACE}-admin`, ...upload)).toBe(true)
+  expect(await may(`${SPACE}-use`, ...upload)).toBe(false)
+  expect(await may('tenant-other-admin', ...upload)).toBe(false)
+})

@@ -47,6 +47,8 @@ export interface Instance {
 export interface Rendered {
   /** By the names of the file. */
   readonly objects: ReadonlyMap<string, AppObject>
+  /** JSON merge patches for existing objects that the app does not own. */
+  readonly patches: readonly AppObject[]
   /** What others have to make before an object can be: "live.ca.data", by its name. */
   readonly waiting: ReadonlyMap<string, string>
   /** All passwords; those that are new have to be kept before anything is applied. */
@@ -71,7 +73,11 @@ export type AppRuntimeSummary = 'lastBackup' | 'storage' | 'version'
 /** The objects of one kind in the app's namespace that have all these labels. */
 export interface Selection extends Pick<AppObject, 'apiVersion' | 'kind'> {
   readonly labels?: Readonly<Record<string, string>>
+  /** Finalizers to remove, because their controller is deleted with the app. */
+  readonly finalizers?: readonly string[]
 }
+
+const TEST_STATUSES: readonly unknown[] = ['Tested', 'Simulated', 'Untested']
 
 /** An app that can be ordered. */
 export interface App {
@@ -81,6 +87,8 @@ export interface App {
   readonly prefix: string
   readonly description: string
   readonly shortNames: readonly string[]
+  /** "Tested" with its real operator and servers, "Simulated" or "Untested"; may be empty. */
+  readonly testStatus: string
   /** Fields of its spec. */
   readonly schema: AppSchema
   /** Spec that shows what it can do. */
@@ -96,10 +104,12 @@ export interface App {
 const REQUIRED = ['kind', 'plural', 'prefix', 'description', 'spec', 'objects', 'ready'] as const
 const OPTIONAL = [
   'shortNames',
+  'testStatus',
   'old',
   'rules',
   'values',
   'reads',
+  'patches',
   'progress',
   'show',
   'warnings',
@@ -172,6 +182,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   })
   const reads = templates.tree(source.reads ?? {}, ['reads'], types)
   const objects = templates.entries(source.objects, ['objects'], types)
+  const patches = templates.tree(source.patches ?? [], ['patches'], types)
   const ready = templates.expression(String(source.ready), ['ready'], types)
   const progress = templates.tree(source.progress ?? '', ['progress'], types)
   const show = templates.tree(source.show ?? {}, ['show'], types)
@@ -179,6 +190,8 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   const monitoring = templates.tree(source.monitoring, ['monitoring'], types)
   const cleanup = templates.tree(source.cleanup ?? [], ['cleanup'], IDENTITY)
   mistakes.push(...templates.mistakes)
+  if (source.testStatus !== undefined && !TEST_STATUSES.includes(source.testStatus))
+    mistakes.push({ path: ['testStatus'], message: `must be one of ${TEST_STATUSES.join(', ')}` })
 
   const identityOf = ({ name, namespace }: Pick<Instance, 'name' | 'namespace'>) => ({
     name: `${prefix}${name}`,
@@ -209,6 +222,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
     schema,
     description: String(source.description),
     shortNames: (source.shortNames ?? []) as readonly string[],
+    testStatus: String(source.testStatus ?? ''),
     example: (source.example ?? {}) as Scope,
     cleanup: (instance) => cleanup(identityOf(instance)) as readonly Selection[],
     reads: (instance) =>
@@ -236,6 +250,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
         checkNames(finals)
         return {
           objects: new Map(finals),
+          patches: orElse([], () => patches(variables) as readonly AppObject[]),
           waiting: new Map(
             all.flatMap(([id, object]) =>
               object instanceof ValueNotReady ? [[id, object.message] as const] : [],

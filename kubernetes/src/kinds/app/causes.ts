@@ -32,6 +32,7 @@ export interface Pod extends KubeObject {
   }
   readonly status?: {
     readonly phase?: string
+    readonly podIP?: string
     readonly conditions?: readonly ObjectCondition[]
     readonly initContainerStatuses?: readonly ContainerStatus[]
     readonly containerStatuses?: readonly ContainerStatus[]

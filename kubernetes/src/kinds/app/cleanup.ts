@@ -1,8 +1,9 @@
 /** Deletes the objects of a deleted app that Kubernetes' garbage collector does not find. */
 import type { Selection } from '@keelson/shared/apps'
-import type { KubeObject } from '../../api-server/index.ts'
+import { ifFound } from '@keelson/shared/errors'
+import { type KubeObject, keyOf } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { appObjectKey, type LiveObjects } from './live.ts'
+import { appObjectKey, type LiveObjects, labelSelector } from './live.ts'
 import { CLAIM, isOwnedBy, type OwnerApp, pruneAppObjects } from './objects.ts'
 
 const NOTHING = { objects: new Map(), waiting: new Map() } as const
@@ -45,12 +46,16 @@ export async function cleanUp(
   const remaining: string[] = []
   for (const selection of selections) {
     const kind = await live.kindOf(selection)
-    const pairs = Object.entries(selection.labels ?? {}).map(([key, value]) => `${key}=${value}`)
+    const query = { labelSelector: labelSelector(selection.labels) }
     // An empty selector would match the whole namespace.
-    if (!kind?.namespaced || pairs.length === 0) continue
-    const query = { labelSelector: pairs.join(',') }
+    if (!kind?.namespaced || query.labelSelector === '') continue
     for (const object of await world.api.list(kind, { namespace: owner.namespace, query })) {
-      if (!object.metadata.deletionTimestamp) await world.api.remove(kind, object)
+      const { deletionTimestamp, finalizers = [], resourceVersion } = object.metadata
+      const kept = finalizers.filter((name) => !selection.finalizers?.includes(name))
+      const release = { metadata: { finalizers: kept, resourceVersion } }
+      if (!deletionTimestamp) await world.api.remove(kind, object)
+      else if (kept.length < finalizers.length)
+        await ifFound(world.api.patch(kind, keyOf(object), release))
       remaining.push(`${kind.kind} ${object.metadata.name}`)
     }
   }

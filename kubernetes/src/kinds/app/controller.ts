@@ -24,6 +24,7 @@ import { collectEvidence } from './evidence.ts'
 import { getLiveObjects } from './live.ts'
 import {
   applyAppObjects,
+  applyAppPatches,
   type FoundObjects,
   hasClusterScopedObjects,
   isOptional,
@@ -35,6 +36,7 @@ import {
 } from './objects.ts'
 import { loadAppPasswords } from './passwords.ts'
 import { platformTemplateValues } from './platform.ts'
+import { followSentinel } from './redis-roles.ts'
 import { isWorkload, pendingChange } from './rollout.ts'
 import { retryStalledJobs } from './stalled-jobs.ts'
 import { ownerAndAncestorNamespaces } from './tenants.ts'
@@ -100,6 +102,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       desired,
       own,
     )
+    failures.push(...(await applyAppPatches(world, live, owner, desired)))
 
     // The status describes the objects as they are after this pass.
     const hasChanged = Object.entries(current).some(([id, object]) => object !== own[id])
@@ -107,6 +110,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       ? app.render({ ...instance, passwords: desired.passwords, live: { ...current, ...read } })
       : desired
     let cause = failures[0] ?? unfinished(rendered, current, read, deleting)
+    let isUrgent = false
     if (cause && failures.length === 0) {
       const evidence = await collectEvidence(world, live, owner, {
         desired: [...desired.objects.values()],
@@ -114,6 +118,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       })
       cause = findNotReadyCause(evidence) ?? cause
       if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
+      isUrgent = await followSentinel(world, evidence.pods)
     }
     const ready: ConditionInput = cause
       ? notReady(cause)
@@ -133,6 +138,7 @@ export function createAppController(app: App, world: ControllerContext): Control
         Object.entries(rendered.glance).map(([field, text]) => [field, text || null]),
       ),
     })
+    if (isUrgent) return SOON_MS
     return cause ? requeueDelayMs(order, world.now()) : PERIOD_MS
   }
 

@@ -32,7 +32,7 @@ export interface LiveObjects {
   kindOf(object: Pick<AppObject, 'apiVersion' | 'kind'>): Promise<ObjectKind | undefined>
   /** The object as it is; of kinds that are watched only its metadata and status. */
   get(object: AppObject, namespace: string): Promise<KubeObject | undefined>
-  /** The object with all that it has, for those that templates read. */
+  /** The full object, for templates. Without a name, the `items` that have the object's labels. */
   whole(object: AppObject, namespace: string): Promise<KubeObject | undefined>
   /** Calls with "kind namespace/name" of the app whenever one of its objects has changed. */
   onChange(listen: (app: string) => void): void
@@ -41,6 +41,13 @@ export interface LiveObjects {
 /** Key of an object of an app: some belong to the whole cluster. */
 export function appObjectKey({ namespaced }: ObjectKind, namespace: string, name: string): string {
   return namespaced ? `${namespace}/${name}` : name
+}
+
+/** The selector for objects with all these labels. */
+export function labelSelector(labels: Readonly<Record<string, string>> = {}): string {
+  return Object.entries(labels)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(',')
 }
 
 const lives = new WeakMap<ControllerContext, LiveObjects>()
@@ -107,6 +114,10 @@ function createLive(world: ControllerContext): LiveObjects {
     async whole(object, namespace) {
       const kind = await kindOf(object)
       if (!kind) return undefined
+      if (object.metadata.name === undefined) {
+        const query = { labelSelector: labelSelector(object.metadata.labels) }
+        return { metadata: object.metadata, items: await api.list(kind, { namespace, query }) }
+      }
       // What belongs to the whole cluster is not watched: no change of it is about one app.
       if (kind.namespaced && !(await get(object, namespace))) return undefined
       return api.get(kind, appObjectKey(kind, namespace, object.metadata.name))

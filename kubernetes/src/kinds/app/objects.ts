@@ -8,7 +8,7 @@ import {
   type Rendered,
   UPDATE_POLICY,
 } from '@keelson/shared/apps'
-import { KeelsonError } from '@keelson/shared/errors'
+import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import {
   digestOf,
   type KubeObject,
@@ -188,7 +188,30 @@ async function applyOne(
   }
 }
 
-function failureOf({ kind, name }: NamedObject, error: unknown): NotReadyCause {
+/** Applies the app's patches to the objects that still exist, and returns the failures. */
+export async function applyAppPatches(
+  { api }: ControllerContext,
+  live: LiveObjects,
+  { namespace }: OwnerApp,
+  { patches }: Rendered,
+): Promise<NotReadyCause[]> {
+  const failures: NotReadyCause[] = []
+  for (const patch of patches) {
+    const { name } = patch.metadata
+    const kind = await live.kindOf(patch)
+    try {
+      if (kind) await ifFound(api.patch(kind, appObjectKey(kind, namespace, name), patch))
+    } catch (error) {
+      failures.push(failureOf({ kind: patch.kind, name }, error))
+    }
+  }
+  return failures
+}
+
+function failureOf(
+  { kind, name }: Pick<NamedObject, 'kind' | 'name'>,
+  error: unknown,
+): NotReadyCause {
   const { code, message: cause } = KeelsonError.from(error)
   const message = `cannot apply ${kind} ${name}: ${cause}`
   if (cause.includes('exceeded quota')) return { reason: 'QuotaExceeded', message }

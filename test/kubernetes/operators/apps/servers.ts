@@ -20,12 +20,17 @@ function specsOf(appKind: string, kind: string, spec: Record<string, unknown>): 
 
 /** Declares the tests. */
 export function serverTests(tenant: () => Tenant): void {
-  it('MariaDB limits a grant to its database', async () => {
+  it('MariaDB limits a grant to its database, and revokes that of an admin', async () => {
     const spec = { databases: { my_db: { roles: ROLES } } }
     const grants = specsOf('MariaDB', 'Grant', spec).map(
       ({ database, privileges, username }) =>
         `CREATE USER ${username}; GRANT ${privileges} ON \`${database}\`.* TO ${username};`,
     )
+    const metadata = { name: 'ann', uid: '1', deletionTimestamp: 'now' }
+    const live = { grants: { items: [{ metadata, spec: { privileges: ['ALL PRIVILEGES'] } }] } }
+    const app = APPS.find(({ kind }) => kind === 'MariaDB')!
+    const instance = { name: 'a', namespace: 'a', live, passwords: {}, spec: { version: 'v10.11' } }
+    const { privileges } = app.render(instance).patches[0]!.spec as { privileges: string[] }
     const script = `echo "$1" >/etc/mysql/my.cnf; mkdir -p /run/mysqld
       mariadb-install-db --force --user=root --datadir=/tmp/data --skip-test-db
       mariadbd --user=root --datadir=/tmp/data --skip-networking &
@@ -33,13 +38,16 @@ export function serverTests(tenant: () => Tenant): void {
       mariadb -e "$2"
       mariadb -u ann my_db -e 'CREATE TABLE t AS SELECT 41 AS n'
       mariadb -u eve my_db -e "SELECT concat('read ', n + 1) FROM t; DELETE FROM t" || true
-      mariadb -u ann my2db -e 'SHOW TABLES' || true`
+      mariadb -u ann my2db -e 'SHOW TABLES' || true
+      mariadb -e 'REVOKE ${privileges},GRANT OPTION ON \`my\\_db\`.* FROM ann'
+      mariadb -u ann my_db -e 'SHOW TABLES' || true`
     const [{ myCnf }] = specsOf('MariaDB', 'MariaDB', spec)
     const debian = ['mariadb-server']
     const log = await runPod(tenant(), 'mariadb', { debian }, script, myCnf, grants.join(''))
     expect(log).toContain('read 42')
     expect(log).toContain("DELETE command denied to user 'eve'")
     expect(log).toContain("Access denied for user 'ann'@'%' to database 'my2db'")
+    expect(log).toContain("Access denied for user 'ann'@'%' to database 'my_db'")
   })
 
   it('Redis accepts its settings at run time', async () => {

@@ -1,0 +1,227 @@
+/** The built-in apps against the behavior of their operators, and across an upgrade. */
+import { readFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { type Instance, loadApp, type Rendered } from './index.ts'
+
+type Fields = Instance['spec']
+
+function renderer(file: string): (spec: Fields, live?: Fields) => Rendered {
+  const url = new URL(`../../../bundles/apps/${file}.yaml`, import.meta.url)
+  const app = loadApp(readFileSync(url, 'utf8'), file)
+  const instance = { name: 'a', namespace: 'tenant-shop', passwords: { '-sum': 'salt' } }
+  return (spec, live = {}) => app.render({ ...instance, spec, live })
+}
+
+const applied = ({ objects }: Rendered): Fields => Object.fromEntries(objects)
+const text = ({ objects }: Rendered, id: string): string => JSON.stringify(objects.get(id))
+const OPEN = expect.stringContaining('exposed without authentication')
+const EXTERNAL = { external: true }
+const ANONYMOUS = { external: true, allowAnonymous: true }
+const ANN = { external: true, users: { ann: {} } }
+const service = { spec: { type: 'LoadBalancer' } }
+
+describe('Kafka', () => {
+  const render = renderer('kafka')
+  const open = { runningBeta: { spec: { kafka: { listeners: [{ name: 'external' }] } } } }
+  const after = (rendered: Rendered): Fields => ({ runningBeta: applied(rendered).cluster })
+
+  it.each([
+    ['a new app', EXTERNAL, {}, true],
+    ['an internal app that is exposed', EXTERNAL, after(render({})), true],
+    ['allowAnonymous', ANONYMOUS, {}, false],
+    ['allowAnonymous removed', EXTERNAL, after(render(ANONYMOUS)), true],
+    ['an open app that gets users', ANN, after(render(EXTERNAL, open)), false],
+    ['an open app that is closed', { ...ANN, allowAnonymous: false }, open, true],
+  ])('decides on authentication for %s', (_, spec, live, needsLogin) => {
+    const rendered = render(spec, live)
+    expect(text(rendered, 'cluster').includes('scram-sha-512')).toBe(needsLogin)
+    if (!needsLogin) expect(rendered.warnings).toEqual([OPEN])
+  })
+
+  it('reports a change that Strimzi skips', () => {
+    const conditions = [{ type: 'Warning', reason: 'ScaleDownPreventionCheck', message: 'in use' }]
+    expect(render({}, { cluster: { status: { conditions } } }).warnings).toEqual(['in use'])
+  })
+})
+
+describe('NATS', () => {
+  const render = renderer('nats')
+  const internal = applied(render({}))
+  const secured = applied(render(ANN, internal))
+  const status = { currentRevision: '1', updateRevision: '2' }
+  const rolling = { ...secured, servers: { ...(secured.servers as object), status } }
+  const merging = (merge: object): Fields => ({ external: true, config: { merge } })
+
+  it.each([
+    ['no users', EXTERNAL, {}, false],
+    ['users', ANN, {}, true],
+    ['a token', merging({ authorization: { token: 'x' } }), {}, true],
+    ['accounts', merging({ accounts: { B: { users: [{ user: 'x' }] } } }), {}, true],
+    ['client certificates', merging({ tls: { verify: true } }), {}, true],
+    ['only a login timeout', merging({ authorization: { timeout: 1 } }), {}, false],
+    ['allowAnonymous', ANONYMOUS, {}, true],
+    ['allowAnonymous removed', EXTERNAL, applied(render(ANONYMOUS)), false],
+    ['its first user', ANN, internal, false],
+    ['open pods left', ANN, rolling, false],
+    ['no open pods left', ANN, secured, true],
+  ])('decides on exposure with %s', (_, spec, live, isExposed) => {
+    expect(text(render(spec, live), 'service').includes('LoadBalancer')).toBe(isExposed)
+  })
+
+  it('keeps an open app exposed, with a warning', () => {
+    const later = render(EXTERNAL, applied(render(EXTERNAL, { ...internal, service })))
+    expect(applied(later)).toMatchObject({ service })
+    expect(later.warnings).toContainEqual(OPEN)
+  })
+})
+
+describe('MariaDB', () => {
+  const render = renderer('mariadb')
+
+  it("lists the privileges of an admin's Grant only once it is being deleted", () => {
+    const spec = { privileges: ['ALL PRIVILEGES'] }
+    const items = [
+      { metadata: { name: 'kept', uid: '1' }, spec },
+      { metadata: { name: 'demoted', uid: '2', deletionTimestamp: 'now' }, spec },
+    ]
+    const privileges = expect.arrayContaining(['INSERT', 'SHOW CREATE ROUTINE'])
+    expect(render({}, { grants: { items } }).patches).toMatchObject([
+      { metadata: { name: 'demoted', uid: '2' }, spec: { privileges } },
+    ])
+    const older = render({ version: 'v10.11' }, { grants: { items } })
+    expect(JSON.stringify(older.patches)).not.toContain('SHOW CREATE')
+  })
+
+  it('expires binary logs, but restarts existing servers only on request', () => {
+    expect(text(render({}, applied(render({}))), 'cluster')).toContain('logs_seconds=259200')
+    const existing = render({}, { cluster: {} })
+    expect(text(existing, 'cluster')).toContain('max_allowed_packet=64M\\n"')
+    expect(existing.warnings).toEqual([expect.stringContaining('set binlogRetentionHours')])
+    const changed = render({ binlogRetentionHours: 1 }, applied(existing))
+    expect(text(changed, 'cluster')).toContain('logs_seconds=3600')
+  })
+
+  it('names the claim of a removed replica when it blocks a new one', () => {
+    const claim = { metadata: { ownerReferences: [{}] } }
+    const live = { 'disk-1': claim, 'disk-2': claim, servers: { spec: { replicas: 2 } } }
+    expect(render({}, live).objects.has('disk-2')).toBe(false)
+    expect(render({ replicas: 3 }, live).progress).toBe('')
+    const message = 'Scale out error: storage PVCs already exist'
+    const cluster = { status: { conditions: [{ type: 'ScaledOut', message }] } }
+    expect(render({ replicas: 3 }, { ...live, cluster }).progress).toMatch(
+      /pvc storage-mariadb-a-2$/,
+    )
+  })
+})
+
+describe('RabbitMQ', () => {
+  const render = renderer('rabbitmq')
+  const withPassword = (password: string): Fields => ({ users: { ann: { password } } })
+  const copy = (password: string): Fields => ({
+    'copy-ann': { data: { username: btoa('ann'), password: btoa(password) } },
+  })
+
+  it("changes the operator's copy of a password first, and then the User", () => {
+    const first = render(withPassword('old'))
+    const second = render(withPassword('new'), { ...applied(first), ...copy('old') })
+    const retry = render(withPassword('new'), { ...applied(second), ...copy('old') })
+    const name = 'rabbitmq-a-ann-user-credentials'
+    for (const { patches } of [second, retry])
+      expect(patches).toMatchObject([{ metadata: { name }, data: { password: btoa('new') } }])
+    expect(text(second, 'user-ann')).toBe(text(first, 'user-ann'))
+    const third = render(withPassword('new'), { ...applied(second), ...copy('new') })
+    expect(third.patches).toEqual([])
+    expect(text(third, 'user-ann')).not.toBe(text(first, 'user-ann'))
+  })
+
+  it('keeps a password that an earlier release failed to change, with a warning', () => {
+    const live = { ...applied(render(withPassword('new'))), ...copy('old') }
+    expect(render(withPassword('new'), live)).toMatchObject({
+      patches: [],
+      warnings: [expect.stringContaining('set users.ann.password')],
+    })
+  })
+
+  it('exposes the metrics port only where it was open, or on request', () => {
+    const closed = render(EXTERNAL, { ...applied(render(EXTERNAL)), service })
+    expect(text(closed, 'cluster')).toContain('"targetPort":"closed"')
+    const upgraded = render(EXTERNAL, { ...applied(render(EXTERNAL, { service })), service })
+    for (const open of [upgraded, render(ANONYMOUS)]) {
+      expect(text(open, 'cluster')).not.toContain('closed')
+      expect(open.warnings).toEqual([OPEN])
+    }
+  })
+
+  it('lowers the disk alarm on a small volume, and warns of risky specs', () => {
+    expect(text(render({ size: '1Gi' }), 'cluster')).toContain(`absolute = ${2 ** 28}`)
+    expect(text(render({}), 'cluster')).not.toContain('disk_free_limit')
+    expect(render({ replicas: 2, size: '3Gi' }).warnings.join()).toMatch(/replicas to 3.*to 4Gi/)
+  })
+
+  it('is not ready while the operator refuses a change', () => {
+    const ready = { type: 'AllReplicasReady', status: 'True' }
+    const refused = { type: 'ReconcileSuccess', status: 'False', message: 'cannot grow' }
+    const given = (...conditions: object[]) => render({}, { cluster: { status: { conditions } } })
+    expect(given(ready).isReady).toBe(true)
+    expect(given(ready, refused)).toMatchObject({ isReady: false, progress: 'cannot grow' })
+  })
+})
+
+it('warns of Redis servers without a password', () => {
+  const render = renderer('redis')
+  const running = { items: [{ metadata: { name: 'rfr-0' }, spec: { containers: [{}] } }] }
+  expect(render({ external: true, authEnabled: false }, { running }).warnings).toEqual([OPEN])
+  expect(render({}, { running }).warnings).toEqual([expect.stringContaining('the pods rfr-0')])
+})
+
+describe('Etcd', () => {
+  const render = renderer('etcd')
+  const { spec } = render({}).objects.get('cluster')!
+  const member = { metadata: { name: 'a-x' }, spec, status: { isVoter: true } }
+  const live = (members: number, readyMembers = members): Fields => ({
+    cluster: { status: { readyMembers } },
+    members: { items: Array(members).fill(member) },
+  })
+
+  it.each([{ version: '3.6.12' }, { size: '8Gi' }, { resources: { cpu: 2 } }])(
+    'shows what the members have after %j',
+    (change) => {
+      expect(render({}, live(3)).isReady).toBe(true)
+      expect(render(change, live(3))).toMatchObject({
+        isReady: false,
+        progress: expect.stringMatching(/delete etcdmember a-x$/),
+        glance: { version: '3.6.11', storage: '3 × 4Gi' },
+      })
+    },
+  )
+
+  it('never suggests deleting a member that quorum needs', () => {
+    expect(render({ size: '8Gi' }, live(3, 2)).progress).not.toContain('delete')
+    expect(render({ size: '8Gi', replicas: 1 }, live(1)).progress).toContain('set replicas to 3')
+  })
+
+  it('extends only the deadline of the first start', () => {
+    expect(spec).toHaveProperty('progressDeadlineSeconds')
+    const formed = render({}, { before: { status: { clusterID: '1' } } })
+    expect(text(formed, 'cluster')).not.toContain('progressDeadlineSeconds')
+  })
+})
+
+it('owns the claims of current and removed ClickHouse Keepers', () => {
+  const claims = [0, 4].map((index) => {
+    const keeper = `chk-clickhouse-a-keeper-cluster1-0-${index}`
+    return [`disk-${keeper}`, { metadata: { name: `default-${keeper}-0` } }]
+  })
+  const live = Object.fromEntries(claims)
+  expect(applied(renderer('clickhouse')({}, live))).toMatchObject(live)
+})
+
+it("sends alerts to each Alertmanager, and reports the operator's failures", () => {
+  const agent = { status: { updateStatus: 'failed', reason: 'bad URL' } }
+  const rendered = renderer('monitoring')({}, { agent })
+  const notifiers = [0, 1].map((index) => ({
+    url: `http://vmalertmanager-a-${index}.vmalertmanager-a.tenant-shop.svc:9093`,
+  }))
+  expect(rendered.objects.get('rules')).toMatchObject({ spec: { notifiers } })
+  expect(rendered.warnings).toEqual(['the operator cannot apply agent: bad URL'])
+})
