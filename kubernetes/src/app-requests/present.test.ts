@@ -43,8 +43,9 @@ it('finds where a service answers', () => {
 
 it('lists apps in short, and tells all of one', () => {
   const order = { ...ready('False', 'Refused', 'x'.repeat(2_000)), spec: { replicas: 2 } }
-  const kind = { kind: 'Postgres' } as never
+  const kind = { kind: 'Postgres', testStatus: 'Tested' } as never
   const [short, whole] = [presentAppSummary(kind, order), presentAppDetails(kind, order, [])]
+  expect(short.status?.testStatus).toBe('Tested')
   expect([short.meta?.tenant, short.meta?.generation, short.spec]).toEqual(['shop', 2n, ''])
   expect(short.status?.conditions[0]?.message).toHaveLength(500)
   expect(whole.status?.conditions[0]?.message).toHaveLength(2_000)

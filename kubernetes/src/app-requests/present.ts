@@ -55,7 +55,10 @@ export function appPhase({ metadata, status }: AppResource): AppPhase {
 }
 
 /** An app as lists show it. */
-export function presentAppSummary({ kind }: Pick<ManagedApp, 'kind'>, order: AppResource): App {
+export function presentAppSummary(
+  { kind, testStatus }: Pick<ManagedApp, 'kind' | 'testStatus'>,
+  order: AppResource,
+): App {
   const { metadata, status = {} } = order
   const { creationTimestamp, deletionTimestamp, name, namespace = '', uid = '' } = metadata
   const tenant = tenantOf(namespace)
@@ -84,6 +87,7 @@ export function presentAppSummary({ kind }: Pick<ManagedApp, 'kind'>, order: App
       storage: status.storage ?? '',
       lastBackupAt: timeOf(status.lastBackup),
       endpoints: (status.services ?? []).map((service) => hostOf(service, namespace)),
+      testStatus: testStatus || undefined,
       secrets: [...(status.secrets ?? [])],
     },
   })

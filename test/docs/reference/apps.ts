@@ -17,8 +17,12 @@ export function appPages(): Page[] {
     blocks: [
       'See [managed apps](../../how-to/kubernetes/apps.md) for how to create an app, and the [test status](../test-status.md) for which operators are tested.',
       table(
-        ['Kind', 'Description'],
-        apps.map(({ app }) => [`[${app.kind}](${fileOf(app)})`, escapeText(app.description)]),
+        ['Kind', 'Description', 'Test status'],
+        apps.map(({ app }) => [
+          `[${app.kind}](${fileOf(app)})`,
+          escapeText(app.description),
+          app.testStatus,
+        ]),
       ),
     ],
   }

@@ -11,8 +11,11 @@ export function qualifiedAppName({ meta }: App): string {
   return `${namespace}/${kind}/${meta?.name ?? ''}`
 }
 
-const readiness = ({ status }: App) =>
-  status?.conditions.find(({ type }) => type === 'Ready')?.message ?? ''
+/** The app's progress, followed by its warnings. */
+function messageOf({ status }: App): string {
+  const shown = status?.conditions.filter(({ type }) => type === 'Ready' || type === 'Warning')
+  return (shown ?? []).flatMap(({ message }) => message || []).join('; ')
+}
 
 /** How apps are shown. */
 export const appKind: Kind<App> = {
@@ -29,7 +32,8 @@ export const appKind: Kind<App> = {
     { title: 'VERSION', cell: ({ status }) => status?.version ?? '' },
     { title: 'STORAGE', cell: ({ status }) => status?.storage ?? '' },
     { title: 'BACKUP', cell: ({ status }) => age(status?.lastBackupAt, nowMs) },
-    { title: 'MESSAGE', cell: readiness },
+    { title: 'TESTS', cell: ({ status }) => status?.testStatus ?? '' },
+    { title: 'MESSAGE', cell: messageOf },
     ...metaColumns<App>(nowMs),
   ],
   describe(app, to, nowMs) {
@@ -41,6 +45,7 @@ export const appKind: Kind<App> = {
       ['Version', status?.version ?? ''],
       ['Storage', status?.storage ?? ''],
       ['Last backup', timeAndAge(status?.lastBackupAt, nowMs)],
+      ['Test status', status?.testStatus ?? ''],
       ['Endpoints', status?.endpoints.join(', ') ?? ''],
       ['Secrets', status?.secrets.join(', ') ?? ''],
       ['Spec', spec],

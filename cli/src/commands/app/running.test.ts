@@ -8,7 +8,11 @@ const DB = App.fromPartial({
   spec: '{"replicas":2}',
   status: {
     phase: AppPhase.APP_PHASE_BLOCKED,
-    conditions: [{ type: 'Ready', message: 'the cluster has no operator' }],
+    conditions: [
+      { type: 'Ready', message: 'the cluster has no operator' },
+      { type: 'Warning', message: 'exposed' },
+    ],
+    testStatus: 'Tested',
   },
 })
 
@@ -33,6 +37,7 @@ it('lists apps page after page, and shows one', async () => {
   const listed = await cluster.run('app list --where meta.tenant=shop')
   expect(asked).toEqual(['-status.phase,,meta.tenant=shop', '-status.phase,more,meta.tenant=shop'])
   expect(listed.stdout.match(/tenant-shop\/Postgres\/db +Blocked/g)).toHaveLength(2)
+  expect(listed.stdout).toMatch(/Tested +the cluster has no operator; exposed/)
   const shown = await cluster.run('app show tenant-shop/Postgres/db')
   expect(shown.stdout).toContain('{"replicas":2}')
   expect((await cluster.run('app show tenant-shop/Postgres/no')).stderr).toContain('there is no')

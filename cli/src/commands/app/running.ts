@@ -16,6 +16,8 @@ export const list = defineVerb({
   name: 'list',
   aliases: ['ls'],
   summary: 'list managed apps, unhealthy ones first',
+  description:
+    'TESTS says whether Keelson tests the kind with its real operator and servers (Tested), in part (Simulated), or not at all (Untested).',
   flags: {
     match,
     selector,

@@ -50,6 +50,7 @@ function Parts({ of: app }: { readonly of: App }) {
         of={[
           ['Tenant', tenant ? <a href={routeHref('tenants', tenant)}>{tenant}</a> : 'operator'],
           ['Version', version || '–'],
+          ['Test status', app.status.testStatus ?? '–'],
           ['Disks', storage || '–'],
           [
             'Last backup',

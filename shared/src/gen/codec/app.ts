@@ -17,6 +17,7 @@ export const appStatusCodec = to.record<pb.AppStatus, model.AppStatus>({
   endpoints: to.texts,
   secrets: to.texts,
   objects: to.list(kubernetesObjectCodec),
+  testStatus: to.optional(to.text),
 })
 
 export const appCodec = to.record<pb.App, model.App>({

@@ -28,6 +28,11 @@ export interface AppStatus {
   readonly secrets: readonly string[]
   /** Kubernetes objects generated for the app; empty in lists. */
   readonly objects: readonly KubernetesObject[]
+  /**
+   * How the app's kind is tested: "Tested" with its real operator and servers, "Simulated" or
+   * "Untested"; absent if its definition does not say.
+   */
+  readonly testStatus?: string
 }
 
 /** An instance of a managed app. */

@@ -213,6 +213,11 @@ export interface AppStatus {
   secrets: string[];
   /** Kubernetes objects generated for the app; empty in lists. */
   objects: KubernetesObject[];
+  /**
+   * How the app's kind is tested: "Tested" with its real operator and servers, "Simulated" or
+   * "Untested"; absent if its definition does not say.
+   */
+  testStatus?: string | undefined;
 }
 
 /** An available kind of managed app. */
@@ -517,6 +522,7 @@ function createBaseAppStatus(): AppStatus {
     endpoints: [],
     secrets: [],
     objects: [],
+    testStatus: undefined,
   };
 }
 
@@ -545,6 +551,9 @@ export const AppStatus: MessageFns<AppStatus> = {
     }
     for (const v of message.objects) {
       KubernetesObject.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.testStatus !== undefined) {
+      writer.uint32(74).string(message.testStatus);
     }
     return writer;
   },
@@ -626,6 +635,14 @@ export const AppStatus: MessageFns<AppStatus> = {
             message.objects.push(KubernetesObject.decode(reader, reader.uint32()));
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.testStatus = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -660,6 +677,11 @@ export const AppStatus: MessageFns<AppStatus> = {
       objects: globalThis.Array.isArray(object?.objects)
         ? object.objects.map((e: any) => KubernetesObject.fromJSON(e))
         : [],
+      testStatus: isSet(object.testStatus)
+        ? globalThis.String(object.testStatus)
+        : isSet(object.test_status)
+        ? globalThis.String(object.test_status)
+        : undefined,
     };
   },
 
@@ -689,6 +711,9 @@ export const AppStatus: MessageFns<AppStatus> = {
     if (message.objects?.length) {
       obj.objects = message.objects.map((e) => KubernetesObject.toJSON(e));
     }
+    if (message.testStatus !== undefined) {
+      obj.testStatus = message.testStatus;
+    }
     return obj;
   },
 
@@ -705,6 +730,7 @@ export const AppStatus: MessageFns<AppStatus> = {
     message.endpoints = object.endpoints?.map((e) => e) || [];
     message.secrets = object.secrets?.map((e) => e) || [];
     message.objects = object.objects?.map((e) => KubernetesObject.fromPartial(e)) || [];
+    message.testStatus = object.testStatus ?? undefined;
     return message;
   },
 };
