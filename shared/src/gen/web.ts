@@ -3908,6 +3908,7 @@ const AppStatusShape: Shape = {
   endpoints: [''],
   secrets: [''],
   objects: [() => KubernetesObjectShape],
+  testStatus: { maybe: '' },
 }
 
 const GetAppResponseShape: Shape = {
