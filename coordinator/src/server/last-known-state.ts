@@ -73,6 +73,7 @@ function recalledTerm(
       accept: refuse,
       check: refuseLater,
       change: refuseLater,
+      connectedFencers: refuse,
       status: refuse,
       stop: async () => undefined,
     },

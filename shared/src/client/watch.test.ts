@@ -25,7 +25,9 @@ async function play(from: bigint, ...streams: string[]): Promise<string> {
   })
   const words: string[] = []
   for await (const { resourceVersion, type, volume } of steps)
-    words.push(`${type === WATCH_TYPE_DELETED ? '-' : ''}${volume?.meta.uid ?? resourceVersion}`)
+    words.push(
+      `${(type as WatchType) === WATCH_TYPE_DELETED ? '-' : ''}${volume?.meta.uid ?? resourceVersion}`,
+    )
   return words.join(' ')
 }
 
