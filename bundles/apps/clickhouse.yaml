@@ -132,7 +132,8 @@ reads:
       kind: PersistentVolumeClaim
       metadata: { name: "data-volume-template-${one}-0" }
   $for one in allKeepers:
-    disk-${one}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "default-${one}-0" } }
+    disk-${one}:
+      { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "default-${one}-0" } }
 
 objects:
   credentials:

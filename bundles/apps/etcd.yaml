@@ -32,7 +32,7 @@ values:
   outdated: >-
     ${members.filter(one, one.spec.version != spec.version || !hasLimits(one.spec, sizes) ||
     bytesOf(one.spec.storage.size) != bytesOf(spec.size))}
-  oldest: '${outdated.size() > 0 ? outdated[0].spec : dyn({})}'
+  oldest: "${outdated.size() > 0 ? outdated[0].spec : dyn({})}"
   readyMembers: ${live.?cluster.?status.?readyMembers.orValue(0)}
   isSettled: >-
     ${readyMembers == spec.replicas && members.size() == spec.replicas &&

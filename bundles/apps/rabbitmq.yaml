@@ -87,7 +87,11 @@ reads:
   service: { apiVersion: v1, kind: Service, metadata: { name: "${name}" } }
   $for user in spec.users:
     copy-${user}:
-      { apiVersion: v1, kind: Secret, metadata: { name: "${name}-${kebab(user)}-user-credentials" } }
+      {
+        apiVersion: v1,
+        kind: Secret,
+        metadata: { name: "${name}-${kebab(user)}-user-credentials" },
+      }
 
 objects:
   cluster:
