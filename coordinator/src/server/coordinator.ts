@@ -84,7 +84,11 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     terms = started
     opened.health.set(started.isLeading())
     opened.noteStart(clock.now() - (turnAt() ?? deps.startedAt))
-    await runInTerm(started, clock, (term) => writeAdminContext(term, deps, opened))
+    const written = runInTerm(started, clock, (term) => writeAdminContext(term, deps, opened))
+    // If the first term ends too early, this coordinator may stay a standby.
+    const recallAsStandby: LastKnownTerm = () => (started.isLeading() ? undefined : recall())
+    await writeAdminContextAsStandby(recallAsStandby, written, deps, opened)
+    await written
     const handover = address ? startLeaderHandover(deps, started, address) : undefined
     return {
       port: opened.port,
