@@ -60,8 +60,8 @@ lab: node_modules/.installed ## Test replication, power cuts and disk failures o
 	test/lab/image/build --zfs >/dev/null
 	LAB_FULL=1 vitest run --config test/lab/vitest.config.ts $(ONLY)
 
-operators: prerequisites node_modules/.installed ## Test managed apps and bundles with their real operators
-	vitest run --config test/kubernetes/operators/vitest.config.ts
+operators: prerequisites node_modules/.installed ## Test managed apps and bundles with their real operators [ONLY=name]
+	vitest run --config test/kubernetes/operators/vitest.config.ts $(ONLY)
 
 check: node_modules/.installed ## Check types, formatting, lint, API compatibility, generated files and links
 	tsc -p .
