@@ -11,6 +11,8 @@ export interface ImageSpec {
   readonly name: string
   /** Debian packages, unpacked with their dependencies. */
   readonly debian?: readonly string[]
+  /** Their release, such as "trixie" (default: this machine's). */
+  readonly suite?: string
   /** Packages from conda-forge, in /opt/conda. */
   readonly conda?: readonly string[]
   /** Files or directories of this machine, by their paths in the image. */
@@ -18,6 +20,7 @@ export interface ImageSpec {
   /** Runs last, on this machine, in the image's root directory. Use relative paths. */
   readonly script?: string
   readonly user?: number | string
+  readonly workingDirectory?: string
   readonly env?: Readonly<Record<string, string>>
   /** Directories to put first in PATH. */
   readonly path?: readonly string[]
@@ -55,8 +58,9 @@ export async function addImage(node: Node, spec: ImageSpec): Promise<void> {
     (await runCommand(join(import.meta.dirname, program), packages)).trim()
   // Programs from conda-forge use the system's C library.
   const debian = spec.debian ?? (conda && ['libc6'])
+  const suite = spec.suite ? [`--suite=${spec.suite}`] : []
   const content = {
-    ...(debian && { '/': await prepare('unpack-debian', debian) }),
+    ...(debian && { '/': await prepare('unpack-debian', [...suite, ...debian]) }),
     ...(conda && { '/opt/conda': await prepare('../programs/conda', conda) }),
     ...files,
   }
@@ -66,6 +70,7 @@ export async function addImage(node: Node, spec: ImageSpec): Promise<void> {
     Entrypoint: entrypoint,
     Env: variables.map((variable) => variable.join('=')),
     User: user?.toString(),
+    WorkingDir: spec.workingDirectory,
   }
   await importLayer(node, name, { config, layers: [], diffIds: [] }, async (cwd) => {
     await copyInto(cwd, content)
