@@ -8,6 +8,8 @@ import { until } from '../../programs/index.ts'
 import type { ControlPlane } from '../control-plane.ts'
 import { kubernetesProgram } from '../programs.ts'
 
+type Cluster = Pick<ControlPlane, 'ask' | 'directory' | 'kubeconfig'>
+
 /** A chart in a directory, and how it is installed. */
 export interface Release {
   readonly name: string
@@ -30,7 +32,7 @@ export function documentsOf(text: string): readonly string[] {
   return text.split(/^---.*$/m).filter((document) => fieldOf(document, 'kind') !== '')
 }
 
-async function run(kubernetes: ControlPlane, program: string, ...args: string[]): Promise<string> {
+async function run(kubernetes: Cluster, program: string, ...args: string[]): Promise<string> {
   const environment = { HOME: kubernetes.directory, KUBECONFIG: kubernetes.kubeconfig }
   const { code, stderr, stdout } = await execute(
     await kubernetesProgram(program),
@@ -44,7 +46,7 @@ async function run(kubernetes: ControlPlane, program: string, ...args: string[])
 
 /** The chart's objects and hooks, after its patches. */
 export async function renderChart(
-  kubernetes: ControlPlane,
+  kubernetes: Cluster,
   { directory, name, namespace, patches = [], values }: Release,
 ): Promise<readonly string[]> {
   const file = (name: string): string => join(kubernetes.directory, name)
@@ -76,7 +78,7 @@ export async function renderChart(
 
 /** Applies objects on the server side, as Flux does, with the CRDs first. */
 export async function applyDocuments(
-  kubernetes: ControlPlane,
+  kubernetes: Cluster,
   namespace: string,
   documents: readonly string[],
 ): Promise<void> {
@@ -111,7 +113,7 @@ export async function applyDocuments(
 }
 
 /** Waits until the server lists the CRDs in the output of `kubectl apply --output=name`. */
-async function awaitDiscovery({ ask }: ControlPlane, applied: string): Promise<void> {
+async function awaitDiscovery({ ask }: Cluster, applied: string): Promise<void> {
   for (const [, plural, group] of applied.matchAll(/\/([^.]+)\.(\S+)/g))
     await until(`${plural}.${group}`, async () => {
       for (const { groupVersion } of (await ask('GET', `/apis/${group}`)).body.versions ?? []) {
