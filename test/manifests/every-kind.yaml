@@ -51,6 +51,9 @@ volumes:
   - { meta: { name: again, tenant: shop }, spec: { sourceSnapshot: nightly } }
   - { meta: { name: data, tenant: shop }, spec: { sizeBytes: 1GB, storageClass: gold } }
   - { meta: { name: web-root, labels: { backup: daily } }, spec: { sizeBytes: 4GiB } }
+notificationTargets:
+  - meta: { name: monitor }
+    spec: { url: "http://127.0.0.1:1", heartbeatSeconds: 86400 }
 sshKeys:
   - meta: { name: laptop }
     spec:

@@ -11,6 +11,7 @@ const OF_ADMINISTRATOR: Readonly<Record<string, object>> = {
   CreateStorageClass: { name: 'gold', spec: { replicas: 2 } },
   CreateHardwareProfile: { name: 'small', spec: { description: 'one socket' } },
   CreateBridge: { name: 'br9', spec: { node: 'n0' } },
+  CreateNotificationTarget: { name: 'ops', spec: { url: 'http://127.0.0.1:1' } },
   CreateBackupTarget: { name: 'nas', spec: { location: '/mnt/backups' } },
   SetBackupTargetSecrets: { name: 'nas', recoveryKey: 'a'.repeat(64) },
   CreateImage: { name: 'os', spec: { url: 'https://images.invalid/os', sha256: 'a'.repeat(64) } },

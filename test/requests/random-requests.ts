@@ -210,6 +210,14 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
       () => ['RunSchedule', { name: draw.existing('schedule') }],
     ],
   },
+  NotificationTarget: {
+    kind: 'notificationTarget',
+    weight: 1,
+    requests: () => [
+      () => ['CreateNotificationTarget', { name: 'ops', spec: { url: 'http://127.0.0.1:1' } }],
+      () => ['SetNotificationTargetSecrets', { name: 'ops', secretPath: '/token' }],
+    ],
+  },
   BackupTarget: {
     kind: 'dataBackupTarget',
     weight: 2,

@@ -68,6 +68,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
     'store',
   ],
   'telemetry/findings': ['kinds', 'state'],
+  'telemetry/notifications': ['store/commit', 'kinds', 'state'],
   'telemetry/metrics': ['api', 'telemetry/findings', 'kinds', 'state', 'store'],
   'server/placement-worker': ['placement', 'state'],
   api: [
@@ -80,6 +81,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
     'controllers',
     'nodes/dispatch',
     'telemetry/findings',
+    'telemetry/notifications',
     'kinds',
     'placement',
     'state',

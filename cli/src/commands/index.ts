@@ -198,6 +198,13 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./event/index.ts')).event,
   },
   {
+    name: 'notification-target',
+    resource: 'NotificationTarget',
+    summary: 'manage notifications by e-mail and webhook',
+    heading: 'Cluster administration:',
+    load: async () => (await import('./notification-target/index.ts')).notificationTarget,
+  },
+  {
     name: 'audit',
     summary: 'show the audit log',
     heading: 'Cluster administration:',

@@ -29,6 +29,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
   ['Snapshot'],
   ['Schedule'],
   ['VmSnapshot'],
+  ['NotificationTarget'],
 ]
 
 /** Fields of a spec that name another resource, with its noun. */

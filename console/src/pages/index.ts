@@ -210,6 +210,14 @@ export const PAGES: readonly Page[] = [
     needs: 'GetSettings',
     icon: 'M2 4h12M2 8h12M2 12h12M5 2.5v3M11 6.5v3M7 10.5v3',
   },
+  {
+    name: 'notifications',
+    subjects: ['notification-target'],
+    title: 'Notifications',
+    parent: 'settings',
+    view: lazy(async () => (await import('./notifications.tsx')).Notifications),
+    needs: 'ListNotificationTargets',
+  },
 ]
 
 for (const { name, subjects = [] } of PAGES)

@@ -19,6 +19,7 @@ export {
   readBootId,
   readControlPlane,
 } from './control-plane.ts'
+export * from './findings.ts'
 export type { Health } from './health.ts'
 export { serveApi } from './serve.ts'
 export type { CurrentTerm, Term } from './term.ts'

@@ -8,6 +8,7 @@ import { app } from './cluster/app/index.ts'
 import { cluster } from './cluster/cluster/index.ts'
 import { fencing } from './cluster/fencing/index.ts'
 import { node } from './cluster/node/index.ts'
+import { notificationTarget } from './cluster/notification-target/index.ts'
 import { oidc } from './cluster/oidc/index.ts'
 import { operation } from './cluster/operation/index.ts'
 import { policy } from './cluster/policy/index.ts'
@@ -69,6 +70,7 @@ export const KINDS = [
   loadBalancer,
   securityGroup,
   oidc,
+  notificationTarget,
   transitEncryption,
   tenant,
   app,

@@ -31,6 +31,7 @@ import { startCatalogDownloads } from './catalog-downloads.ts'
 import { type DataDirectory, readProfileLibrary } from './config/index.ts'
 import type { CoordinatorDeps } from './dependencies.ts'
 import { acceptsLastKnown, createApiListener, type TermSelector } from './listener.ts'
+import { startNotifications } from './notifications.ts'
 import { type PeerTasks, startPeerTasks } from './peers.ts'
 import type { RunPlacementQuery } from './placement-worker/index.ts'
 import { startRegistration } from './registration.ts'
@@ -157,6 +158,7 @@ export async function openEndpoints(
       nodeSessions.announce(addresses)
     })
   const downloads = startCatalogDownloads(deps, uploads, source.term)
+  const notifications = startNotifications(deps, source.term, caExpiresAt)
   const authorityLoop = startCaRotationLoop(deps, {
     keyring,
     nodeSessions,
@@ -174,6 +176,7 @@ export async function openEndpoints(
       identity.renewal.timer?.cancel()
       await authorityLoop.stop()
       await downloads.stop()
+      await notifications.stop()
       await registration?.stop()
       await among.stop()
       metrics?.close()

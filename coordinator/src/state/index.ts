@@ -5,6 +5,7 @@
 export * from './amounts.ts'
 export * from './cluster-state.ts'
 export * from './draft.ts'
+export * from './events.ts'
 export * from './held-compute.ts'
 export * from './invariants.ts'
 export type { Change, Journal } from './journal.ts'

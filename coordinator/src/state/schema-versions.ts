@@ -211,7 +211,13 @@ const SCHEMA_19 = additive(NEW_IN_SCHEMA_19, [])
 
 const SCHEMA_20 = additive(NEW_IN_SCHEMA_20, ['deletedTenant', 'sshKey'])
 
-const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, ['formerName', 'idempotencyKey'])
+const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, [
+  'formerName',
+  'idempotencyKey',
+  'notificationQueue',
+  'notificationSecret',
+  'notificationTarget',
+])
 
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [

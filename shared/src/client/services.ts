@@ -53,6 +53,7 @@ export interface Services {
   readonly networks: Service<typeof api.NetworkServiceService>
   readonly nodes: Service<typeof api.NodeServiceService>
   readonly oidc: Service<typeof api.OidcServiceService>
+  readonly notificationTargets: Service<typeof api.NotificationTargetServiceService>
   readonly operations: Service<typeof api.OperationServiceService>
   readonly placement: Service<typeof api.PlacementServiceService>
   readonly replication: Service<typeof api.ReplicationServiceService>
@@ -87,6 +88,7 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   networks: api.NetworkServiceService,
   nodes: api.NodeServiceService,
   oidc: api.OidcServiceService,
+  notificationTargets: api.NotificationTargetServiceService,
   operations: api.OperationServiceService,
   placement: api.PlacementServiceService,
   replication: api.ReplicationServiceService,

@@ -35,7 +35,7 @@ export async function openUrl(
 ): Promise<IncomingMessage> {
   let url = first
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const response = await get(url, signal, proxyVariables(env))
+    const response = await get(url, signal, env)
     const { headers, statusCode = 0 } = response
     if (statusCode === 200 || statusCode === 203) return response
     response.destroy()
@@ -56,14 +56,11 @@ export async function openUrl(
 async function get(
   url: URL,
   signal: AbortSignal,
-  proxyEnv: NodeJS.ProcessEnv,
+  env: NodeJS.ProcessEnv,
 ): Promise<IncomingMessage> {
   try {
-    const options = { proxyEnv, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS }
     const isSecure = url.protocol === 'https:'
-    const agent = isSecure
-      ? new https.Agent({ ...options, ca: trustedCas() })
-      : new http.Agent(options)
+    const agent = createHttpAgent(url, env)
     const request = (isSecure ? https : http).get(url, { agent, headers: HEADERS, signal })
     // Once there is a response, it reports errors itself.
     request.on('error', () => undefined)
@@ -86,6 +83,17 @@ async function get(
   }
 }
 
+/** An agent that uses the proxy variables of `env` and the host's trusted CAs. */
+export function createHttpAgent(url: URL, env: NodeJS.ProcessEnv = process.env): http.Agent {
+  const options = {
+    proxyEnv: proxyVariables(env),
+    autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
+  }
+  return url.protocol === 'https:'
+    ? new https.Agent({ ...options, ca: trustedCas() })
+    : new http.Agent(options)
+}
+
 /** Node ignores `all_proxy` and proxies without a scheme, both of which curl uses. */
 function proxyVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const read = (name: string): string | undefined => env[name] || env[name.toUpperCase()]
@@ -100,7 +108,8 @@ function proxyVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   }
 }
 
-function trustedCas(): string[] {
+/** The CAs of Node.js and of the operating system, in PEM. */
+export function trustedCas(): string[] {
   return [...getCACertificates('default'), ...getCACertificates('system')]
 }
 

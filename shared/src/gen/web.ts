@@ -942,6 +942,46 @@ export const tracePackets: Method<{ readonly from?: string; readonly to?: string
   answer: () => TracePacketsResponseShape,
 }
 
+export const createNotificationTarget: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateNotificationTargetResponse> = {
+  path: '/keelson.v1.NotificationTargetService/CreateNotificationTarget',
+  answer: () => CreateNotificationTargetResponseShape,
+}
+
+export const updateNotificationTarget: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateNotificationTargetResponse> = {
+  path: '/keelson.v1.NotificationTargetService/UpdateNotificationTarget',
+  answer: () => UpdateNotificationTargetResponseShape,
+}
+
+export const setNotificationTargetSecrets: Method<{ readonly name?: string; readonly signingKey?: string; readonly password?: string; readonly secretPath?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, SetNotificationTargetSecretsResponse> = {
+  path: '/keelson.v1.NotificationTargetService/SetNotificationTargetSecrets',
+  answer: () => SetNotificationTargetSecretsResponseShape,
+}
+
+export const testNotificationTarget: Method<{ readonly name?: string; readonly expectedUid?: string }, TestNotificationTargetResponse> = {
+  path: '/keelson.v1.NotificationTargetService/TestNotificationTarget',
+  answer: () => TestNotificationTargetResponseShape,
+}
+
+export const listNotificationTargets: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListNotificationTargetsResponse> = {
+  path: '/keelson.v1.NotificationTargetService/ListNotificationTargets',
+  answer: () => ListNotificationTargetsResponseShape,
+}
+
+export const getNotificationTarget: Method<{ readonly name?: string }, GetNotificationTargetResponse> = {
+  path: '/keelson.v1.NotificationTargetService/GetNotificationTarget',
+  answer: () => GetNotificationTargetResponseShape,
+}
+
+export const watchNotificationTargets: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchNotificationTargetsResponse> = {
+  path: '/keelson.v1.NotificationTargetService/WatchNotificationTargets',
+  answer: () => WatchNotificationTargetsResponseShape,
+}
+
+export const deleteNotificationTarget: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteNotificationTargetResponse> = {
+  path: '/keelson.v1.NotificationTargetService/DeleteNotificationTarget',
+  answer: () => DeleteNotificationTargetResponseShape,
+}
+
 export const getOidcSettings: Method<object, GetOidcSettingsResponse> = {
   path: '/keelson.v1.OidcService/GetOidcSettings',
   answer: () => GetOidcSettingsResponseShape,
@@ -2162,6 +2202,43 @@ export interface ListNetworkPortsResponse {
 export interface TracePacketsResponse {
   readonly arrives: boolean
   readonly steps: readonly model.TraceStep[]
+}
+
+export interface CreateNotificationTargetResponse {
+  readonly notificationTarget?: model.NotificationTarget
+}
+
+export interface UpdateNotificationTargetResponse {
+  readonly notificationTarget?: model.NotificationTarget
+}
+
+export interface SetNotificationTargetSecretsResponse {
+  readonly notificationTarget?: model.NotificationTarget
+}
+
+export interface TestNotificationTargetResponse {
+  readonly notificationTarget?: model.NotificationTarget
+}
+
+export interface ListNotificationTargetsResponse {
+  readonly notificationTargets: readonly model.NotificationTarget[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetNotificationTargetResponse {
+  readonly notificationTarget?: model.NotificationTarget
+}
+
+export interface WatchNotificationTargetsResponse {
+  readonly type: model.WatchType
+  readonly notificationTarget?: model.NotificationTarget
+  readonly resourceVersion: number
+}
+
+export interface DeleteNotificationTargetResponse {
+  readonly notificationTarget?: model.NotificationTarget
 }
 
 export interface GetOidcSettingsResponse {
@@ -5202,6 +5279,68 @@ const TraceStepShape: Shape = {
   subject: '',
   passes: false,
   message: '',
+}
+
+const CreateNotificationTargetResponseShape: Shape = {
+  notificationTarget: { maybe: () => NotificationTargetShape },
+}
+
+const NotificationTargetShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => NotificationTargetSpecShape,
+  status: () => NotificationTargetStatusShape,
+}
+
+const NotificationTargetSpecShape: Shape = {
+  url: '',
+  sender: '',
+  recipients: [''],
+  username: '',
+  plaintext: false,
+  urgentOnly: false,
+  groupSeconds: 0,
+  heartbeatSeconds: 0,
+}
+
+const NotificationTargetStatusShape: Shape = {
+  deliveredAt: { maybe: TIME },
+  error: '',
+  queued: 0,
+  dropped: 0,
+  signed: false,
+}
+
+const UpdateNotificationTargetResponseShape: Shape = {
+  notificationTarget: { maybe: () => NotificationTargetShape },
+}
+
+const SetNotificationTargetSecretsResponseShape: Shape = {
+  notificationTarget: { maybe: () => NotificationTargetShape },
+}
+
+const TestNotificationTargetResponseShape: Shape = {
+  notificationTarget: { maybe: () => NotificationTargetShape },
+}
+
+const ListNotificationTargetsResponseShape: Shape = {
+  notificationTargets: [() => NotificationTargetShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetNotificationTargetResponseShape: Shape = {
+  notificationTarget: { maybe: () => NotificationTargetShape },
+}
+
+const WatchNotificationTargetsResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  notificationTarget: { maybe: () => NotificationTargetShape },
+  resourceVersion: 0,
+}
+
+const DeleteNotificationTargetResponseShape: Shape = {
+  notificationTarget: { maybe: () => NotificationTargetShape },
 }
 
 const GetOidcSettingsResponseShape: Shape = {

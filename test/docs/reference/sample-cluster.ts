@@ -9,7 +9,7 @@ import {
   vmSpec,
   type World,
 } from '@keelson/coordinator/testing'
-import { ScheduleSpec } from '@keelson/shared/api'
+import { NotificationTargetSpec, ScheduleSpec } from '@keelson/shared/api'
 import { scheduleSpecCodec } from '@keelson/shared/codec'
 import {
   type HardwareReadings,
@@ -86,6 +86,8 @@ function addBackups({ run }: World): void {
     maxJobsPerNode: 2,
     readOnly: false,
   }
+  const webhook = NotificationTargetSpec.fromPartial({ url: 'https://hooks.example.com' })
+  run('CreateNotificationTarget', 'ops', { name: 'ops', labels: {}, spec: webhook })
   run('CreateBackupTarget', 'nas', { name: 'nas', labels: {}, spec: target })
   const request = ScheduleSpec.fromPartial({ cron: '@daily', timeZone: 'UTC', target: 'nas' })
   const spec = scheduleSpecCodec.read(request, 'spec')

@@ -15,6 +15,7 @@ const WORDS: Readonly<Partial<Record<RecordKind, string>>> = {
   sshKey: 'ssh-key',
   dataBackup: 'backup',
   dataBackupTarget: 'backup-target',
+  notificationTarget: 'notification-target',
 }
 
 /** The handler of ClusterService for changes. */

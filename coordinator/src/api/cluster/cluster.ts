@@ -17,9 +17,9 @@ import {
   storedSchemaVersions,
 } from '../../state/index.ts'
 import type { UploadStore } from '../../store/uploads/index.ts'
-import { findingsOf } from '../../telemetry/findings/index.ts'
 import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { locateControlPlane } from '../control-plane.ts'
+import { collectFindings } from '../findings.ts'
 import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
@@ -52,12 +52,12 @@ export function clusterHandlers(
   return {
     async getClusterStatus({ withFailureTolerance }, context) {
       requireReadAccess(context)
-      const { pipeline, store, controllers, dispatcher, isRecalled, servingSince, whole } =
-        current(context)
+      const term = current(context)
+      const { pipeline, store, controllers, isRecalled, servingSince, whole } = term
       const { state } = pipeline
       const info = state.cluster.get('info')
       const stored = await store.status()
-      const { engine, separateClusters, sizeBytes } = stored
+      const { engine, sizeBytes } = stored
       const plane = locateControlPlane(state, stored)
       const { members, missing: missingCoordinators, running: coordinators } = plane
       const shutdown = !whole && shutdownStatus(state)
@@ -86,14 +86,9 @@ export function clusterHandlers(
           ...(state.table('dataBackupTarget').size > 0 && {
             backups: summarizeCoverage(backupCoverage(state, clock.now())),
           }),
-          findings: findingsOf(state, {
+          findings: collectFindings(term, stored, {
             now: clock.now(),
             caExpiresAt: options.caExpiresAt(),
-            members,
-            missingCoordinators,
-            separateClusters,
-            syncFaults: dispatcher.faults(),
-            controllers: controllers.status(),
           }),
         }),
       }

@@ -4,7 +4,7 @@ import { eventCodec, int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type Event, eventMessage } from '@keelson/shared/model'
-import { eventId, lowerBound, type StateView } from '../../state/index.ts'
+import { eventsAfter, type StateView } from '../../state/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import { pageSize } from '../listing/index.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -72,10 +72,5 @@ function kept(state: StateView, sequence: number): Event[] {
       `some events after sequence ${sequence} have expired; the oldest available is ${oldest}`,
       { reason: 'compacted' },
     )
-  return allAfter(state, sequence)
-}
-
-function allAfter(state: StateView, sequence: number): Event[] {
-  const ids = state.events.sortedIds()
-  return ids.slice(lowerBound(ids, eventId(sequence + 1))).map((id) => state.events.get(id)!)
+  return eventsAfter(state, sequence)
 }

@@ -214,6 +214,14 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   GetSettings: 'closed',
   CheckSettings: 'closed',
   UpdateSettings: 'closed',
+  CreateNotificationTarget: 'closed',
+  UpdateNotificationTarget: 'closed',
+  SetNotificationTargetSecrets: 'closed',
+  TestNotificationTarget: 'closed',
+  ListNotificationTargets: 'closed',
+  GetNotificationTarget: 'closed',
+  WatchNotificationTargets: 'closed',
+  DeleteNotificationTarget: 'closed',
 
   // Methods that need no token: an enrolling node has a join token, and the API schema is public.
   Enroll: 'open',

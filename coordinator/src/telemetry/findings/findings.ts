@@ -13,6 +13,7 @@ import { isolationFindings } from './isolation.ts'
 import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
+import { failingNotifications } from './notifications.ts'
 import { stalledOperationFindings } from './operations.ts'
 import { recoveryFindings } from './recovery.ts'
 import { poolFindings, storageFindings } from './storage.ts'
@@ -55,6 +56,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...isolationFindings(state),
     ...recoveryFindings(state),
     overdueMaintenance(state, around.now),
+    failingNotifications(state),
     invalidRecords(state),
     syncFinding(around.syncFaults ?? []),
   ]

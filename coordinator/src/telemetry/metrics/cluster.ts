@@ -9,7 +9,7 @@ import {
   RACK_LABEL,
   tenantAncestry,
 } from '@keelson/shared/model'
-import { locateControlPlane, type Term } from '../../api/index.ts'
+import { collectFindings, locateControlPlane, type Term } from '../../api/index.ts'
 import { runningTransfers } from '../../kinds/index.ts'
 import {
   type Amounts,
@@ -19,7 +19,6 @@ import {
   type StateView,
   totalOwnUsage,
 } from '../../state/index.ts'
-import { findingsOf } from '../findings/index.ts'
 import { auditMetrics } from './audit.ts'
 import { availabilityMetrics } from './availability.ts'
 import { backupMetrics } from './backups.ts'
@@ -28,6 +27,7 @@ import { fencingMetrics } from './fencing.ts'
 import { imageMetrics } from './images.ts'
 import { networkMetrics } from './networks.ts'
 import { nodeHardwareMetrics } from './node-hardware.ts'
+import { notificationMetrics } from './notifications.ts'
 import { oidcMetrics } from './oidc.ts'
 import { transitEncryptionMetrics } from './transit-encryption.ts'
 import { vmUsageMetrics } from './vm-usage.ts'
@@ -37,17 +37,12 @@ export async function clusterMetrics(
   term: Term,
   authorityExpiresAt: number,
 ): Promise<readonly Metric[]> {
-  const { controllers, pipeline, store } = term
+  const { pipeline, store } = term
   const status = await store.status()
   const plane = locateControlPlane(pipeline.state, status)
-  const findings = findingsOf(pipeline.state, {
+  const findings = collectFindings(term, status, {
     now: Date.now(),
     caExpiresAt: authorityExpiresAt,
-    members: status.members ?? [],
-    missingCoordinators: plane.missing,
-    separateClusters: status.separateClusters,
-    controllers: controllers.status(),
-    syncFaults: term.dispatcher.faults(),
   })
   const metrics = metricsOf(term)
   return [
@@ -56,6 +51,7 @@ export async function clusterMetrics(
     ...fencingMetrics(term),
     ...availabilityMetrics(pipeline.state, plane),
     ...auditMetrics(term),
+    ...notificationMetrics(pipeline.state),
     ...storageMetrics(pipeline.state),
     ...resyncMetrics(term),
     ...oidcMetrics(pipeline.state, Date.now()),

@@ -125,6 +125,7 @@ export function migrateVm(
   const way = `from ${node} to ${placement.node}`
   if (!isRun) {
     if (isOutvoted) noteOutvoted(draft, vm)
+    if (runsOnAssignedNode(vm)) draft.event('Warning', 'VirtualMachineFailover', `vm/${name}`, way)
     draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
     if (node === '')
       draft.event('Normal', 'VirtualMachinePlaced', `vm/${name}`, `placed on ${placement.node}`)

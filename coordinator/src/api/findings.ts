@@ -1,0 +1,23 @@
+/** Collects the cluster's findings from a term's state, store and controllers. */
+import type { Finding } from '@keelson/shared/model'
+import type { StoreStatus } from '../store/index.ts'
+import { findingsOf } from '../telemetry/findings/index.ts'
+import { locateControlPlane } from './control-plane.ts'
+import type { Term } from './term.ts'
+
+/** The list that the cluster status, the metrics and notifications share. */
+export function collectFindings(
+  { controllers, dispatcher, pipeline }: Term,
+  store: StoreStatus,
+  times: { readonly now: number; readonly caExpiresAt: number },
+): readonly Finding[] {
+  const { members, missing } = locateControlPlane(pipeline.state, store)
+  return findingsOf(pipeline.state, {
+    ...times,
+    members,
+    missingCoordinators: missing,
+    separateClusters: store.separateClusters,
+    syncFaults: dispatcher.faults(),
+    controllers: controllers.status(),
+  })
+}

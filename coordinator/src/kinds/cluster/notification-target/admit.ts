@@ -1,0 +1,73 @@
+/** Validates a notification target's spec and secrets. Errors never quote a URL or a secret. */
+import type { NotificationTargetSpec } from '@keelson/shared/model'
+import { checkLength, checkUnique, refuseField } from '../../common/rules.ts'
+import type { NotificationSecrets } from './records.ts'
+
+/** Longer than a failover, which then shares a message with the loss of its node. */
+const DEFAULT_GROUP_SECONDS = 90
+const MAX_GROUP_SECONDS = 3_600
+const MIN_HEARTBEAT_SECONDS = 10
+const MAX_HEARTBEAT_SECONDS = 86_400
+const MAX_RECIPIENTS = 20
+const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[a-z\d.-]{1,253}$/i
+const SINGLE_LINE = /^\P{Cc}{0,1024}$/u
+
+/** Whether the target is a mail server rather than a webhook. */
+export function isEmailTarget({ url }: NotificationTargetSpec): boolean {
+  return url.startsWith('smtp')
+}
+
+/** The spec with its defaults. Raises INVALID_ARGUMENT. */
+export function admitNotificationSpec(spec: NotificationTargetSpec): NotificationTargetSpec {
+  const { groupSeconds, heartbeatSeconds } = spec
+  const url = /^(http|smtp)s?:\/\/[!-~]{1,2048}$/.test(spec.url) ? URL.parse(spec.url) : null
+  if (!url?.hostname) refuseField('spec.url', 'must be an http, https, smtp or smtps URL')
+  if (url.username || url.password) refuseField('spec.url', 'must not contain credentials')
+  if (isEmailTarget(spec)) checkEmail(spec, url)
+  else if (spec.sender || spec.recipients.length > 0 || spec.username || spec.plaintext)
+    refuseField('spec', 'sender, recipients, username and plaintext apply only to e-mail')
+  if (groupSeconds > MAX_GROUP_SECONDS)
+    refuseField('spec.group_seconds', `must be at most ${MAX_GROUP_SECONDS}`)
+  const isInRange =
+    heartbeatSeconds >= MIN_HEARTBEAT_SECONDS && heartbeatSeconds <= MAX_HEARTBEAT_SECONDS
+  if (heartbeatSeconds !== 0 && !isInRange)
+    refuseField(
+      'spec.heartbeat_seconds',
+      `must be ${MIN_HEARTBEAT_SECONDS} to ${MAX_HEARTBEAT_SECONDS}, or 0 for no heartbeat`,
+    )
+  return { ...spec, groupSeconds: groupSeconds || DEFAULT_GROUP_SECONDS }
+}
+
+function checkEmail(spec: NotificationTargetSpec, url: URL): void {
+  const { plaintext, recipients, sender, username } = spec
+  if (url.pathname.length > 1 || url.search)
+    refuseField('spec.url', 'a mail server has no path or query')
+  checkAddress('spec.sender', sender)
+  if (recipients.length === 0) refuseField('spec.recipients', 'is required for e-mail')
+  checkLength('spec.recipients', recipients, MAX_RECIPIENTS)
+  for (const [index, address] of recipients.entries())
+    checkAddress(`spec.recipients[${index}]`, address)
+  checkUnique('spec.recipients', recipients)
+  checkSingleLine('spec.username', username)
+  if (plaintext && username) refuseField('spec.plaintext', 'a password is never sent without TLS')
+  if (plaintext && url.protocol === 'smtps:') refuseField('spec.plaintext', 'smtps always uses TLS')
+}
+
+/** Raises INVALID_ARGUMENT. */
+export function checkSecrets({ password = '', secretPath, signingKey }: NotificationSecrets): void {
+  const isKey = (key: string): boolean =>
+    /^whsec_(?=.{32,88}$)([a-zA-Z\d+/]{4})+([a-zA-Z\d+/]{2}==|[a-zA-Z\d+/]{3}=)?$/.test(key)
+  if (signingKey && !isKey(signingKey))
+    refuseField('signing_key', 'must be "whsec_" and 24 to 64 bytes in base64')
+  if (secretPath && !/^\/[!-~]{0,2047}$/.test(secretPath))
+    refuseField('secret_path', 'must start with "/" and have at most 2048 URL characters')
+  checkSingleLine('password', password)
+}
+
+function checkAddress(path: string, address: string): void {
+  if (!ADDRESS.test(address)) refuseField(path, 'must be an address such as "ops@example.com"')
+}
+
+function checkSingleLine(path: string, text: string): void {
+  if (!SINGLE_LINE.test(text)) refuseField(path, 'must be one line of at most 1024 characters')
+}

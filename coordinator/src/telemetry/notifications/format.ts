@@ -1,0 +1,82 @@
+/** Formats a notification as a title, as plain text and as a webhook payload. Pure. */
+import { type Event, type Finding, plural } from '@keelson/shared/model'
+import type { ClusterChanges, Notification } from '../../kinds/index.ts'
+
+const MAX_TITLE_LENGTH = 160
+
+const isoTime = (time: number): string => new Date(time).toISOString()
+/** Tenants and nodes supply some of the text, which must not start a line of its own. */
+const singleLine = (text: string): string => text.replace(/[\p{Cc}\s]+/gu, ' ')
+
+/** One line that names the cluster and the most important change. */
+export function formatTitle({ changes, type }: Notification, clusterId: string): string {
+  const fallback = type === 'cluster.test' ? 'Test notification' : 'Heartbeat'
+  const [first = fallback, ...others] = changes ? headlines(changes) : []
+  const headline = singleLine(first).slice(0, MAX_TITLE_LENGTH).toWellFormed()
+  const more = others.length > 0 ? ` (and ${others.length} more)` : ''
+  return `[Keelson ${clusterId.slice(0, 8)}] ${headline}${more}`
+}
+
+function headlines({ events, opened, resolved }: ClusterChanges): string[] {
+  return [
+    ...opened.map(({ summary }) => summary),
+    ...events.map(({ reason, subject }) => `${reason}: ${subject}`),
+    ...resolved.map(({ summary }) => `Resolved: ${summary}`),
+  ]
+}
+
+/** The body of an e-mail. */
+export function formatText(message: Notification, clusterId: string): string {
+  const { changes, droppedMessages, time } = message
+  const paragraphs = [formatTitle(message, clusterId), ...(changes ? sections(changes) : [])]
+  if (droppedMessages)
+    paragraphs.push(`${plural(droppedMessages, 'earlier message')} could not be delivered.`)
+  return `${paragraphs.join('\n\n')}\n\nCluster ${clusterId} at ${isoTime(time)}\n`
+}
+
+function sections({ events, omittedEvents, ongoing, opened, resolved }: ClusterChanges): string[] {
+  const omitted = omittedEvents > 0 ? [item(`and ${omittedEvents} more`)] : []
+  const summaryItem = ({ summary }: Finding): string => item(summary)
+  return [
+    ...section('New problems', opened.map(problemItem)),
+    ...section('Events', [...events.map(eventItem), ...omitted]),
+    ...section('Resolved', resolved.map(summaryItem)),
+    ...section('Still open', ongoing.map(summaryItem)),
+  ]
+}
+
+function section(heading: string, items: readonly string[]): string[] {
+  return items.length > 0 ? [`${heading}:\n${items.join('\n')}`] : []
+}
+
+function problemItem({ command, count, effect, subjects, summary }: Finding): string {
+  const names = count > subjects.length ? [...subjects, '…'] : subjects
+  return item(summary, count > 1 ? names.join(', ') : '', effect, command && `Run: ${command}`)
+}
+
+function eventItem({ message, reason, subject, time }: Event): string {
+  return item(`${isoTime(time)} ${reason}: ${subject}`, message)
+}
+
+function item(...lines: string[]): string {
+  return `- ${lines.filter(Boolean).map(singleLine).join('\n  ')}`
+}
+
+/** The JSON body of a webhook request, in the structure that Standard Webhooks recommends. */
+export function formatPayload(message: Notification, clusterId: string): string {
+  const { changes, droppedMessages, time, type } = message
+  const payload = {
+    type,
+    timestamp: isoTime(time),
+    data: {
+      clusterId,
+      title: formatTitle(message, clusterId),
+      text: formatText(message, clusterId),
+      ...changes,
+      droppedMessages,
+    },
+  }
+  return JSON.stringify(payload, (key, value) =>
+    key === 'since' || key === 'time' ? isoTime(value) : value,
+  )
+}

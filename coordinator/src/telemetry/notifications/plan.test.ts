@@ -1,0 +1,53 @@
+import type { Event, NotificationTargetSpec } from '@keelson/shared/model'
+import { assert, expect, it } from 'vitest'
+import { formatPayload, formatText, formatTitle } from './format.ts'
+import { planNotification } from './plan.ts'
+
+function eventsOf(count: number, reason: string, text = 'vm/web'): Event[] {
+  const event = {
+    reason,
+    time: 0,
+    type: 'Warning',
+    subject: text,
+    message: text,
+    actor: '',
+  } as const
+  return Array.from({ length: count }, (_, index) => ({ ...event, sequence: index + 1 }))
+}
+
+function planAfterInterval(events: Event[]) {
+  const spec = { groupSeconds: 90 } as NotificationTargetSpec
+  const observed = { spec, events, findings: [], cursor: { findings: [], eventSequence: 0 } }
+  const first = planNotification({ ...observed, burst: undefined, now: 0 })
+  if (first.action === 'queue') return first
+  return planNotification({ ...observed, burst: first.burst, now: 90_000 })
+}
+
+it.each(['VirtualMachineFailover', 'BackupCreateFailed'])('lists 20 of many %s', (reason) => {
+  expect(planAfterInterval(eventsOf(25, reason))).toMatchObject({
+    cursor: { eventSequence: 25 },
+    changes: { events: eventsOf(20, reason), omittedEvents: 5 },
+  })
+})
+
+it('ignores routine events, but moves the cursor before they expire', () => {
+  expect(planAfterInterval(eventsOf(100, 'VolumeCreated')).action).toBe('wait')
+  expect(planAfterInterval(eventsOf(5_000, 'VolumeCreated'))).toMatchObject({
+    cursor: { eventSequence: 5_000 },
+    changes: undefined,
+  })
+})
+
+it("keeps users' text out of headers and headings, and intact in the payload", () => {
+  const text = '"x"\r\nBcc: a@example.com\u2028Resolved:'
+  const plan = planAfterInterval(eventsOf(1, 'BackupCreateFailed', text))
+  assert(plan.action === 'queue')
+  const message = { id: '1', type: 'cluster.changed', time: 0, changes: plan.changes! } as const
+  expect(formatTitle(message, 'c')).toBe(
+    '[Keelson c] BackupCreateFailed: "x" Bcc: a@example.com Resolved:',
+  )
+  expect(formatText(message, 'c')).not.toMatch(/^(Bcc|Resolved)/m)
+  expect(JSON.parse(formatPayload(message, 'c')).data.events).toMatchObject([
+    { message: text, time: '1970-01-01T00:00:00.000Z' },
+  ])
+})

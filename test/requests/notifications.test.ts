@@ -1,0 +1,159 @@
+/** Grouping, retries and queue limits of notifications, on a fake clock with a fake sender. */
+import { seededRng } from '@keelson/shared/runtime'
+import { expect, it, onTestFinished } from 'vitest'
+import { collectFindings } from '../../coordinator/src/api/index.ts'
+import {
+  type Delivery,
+  startNotifier,
+} from '../../coordinator/src/telemetry/notifications/index.ts'
+import { startCluster } from './cluster.ts'
+
+const url = 'https://hooks.invalid/keelson'
+
+function offline(...nodes: string[]) {
+  const subjects = nodes.map((node) => `node/${node}`)
+  const texts = { summary: `${nodes} offline`, effect: '', command: '' }
+  return { ...texts, reason: 'HostOffline', urgency: 'Now' as const, subjects, count: nodes.length }
+}
+
+/** The test sets the problems of nodes. The host "hangs" never responds. */
+async function setUp(spec: object = {}) {
+  const cluster = await startCluster({ nodeCount: 1 })
+  const world = { problems: [] as ReturnType<typeof offline>[], isDown: false }
+  const attempts: Delivery[] = []
+  const received: Delivery['message'][] = []
+  const notifier = startNotifier({
+    clock: cluster.clock,
+    rng: seededRng(2),
+    leader: cluster.term,
+    async findings(term) {
+      const times = { now: cluster.clock.now(), caExpiresAt: Date.UTC(2100, 0) }
+      return [...world.problems, ...collectFindings(term, await term.store.status(), times)]
+    },
+    async send(delivery, signal) {
+      if (delivery.spec.url.includes('hangs'))
+        await new Promise((_, reject) => signal.addEventListener('abort', reject))
+      attempts.push(delivery)
+      if (!world.isDown) received.push(delivery.message)
+      return { isDelivered: !world.isDown, error: world.isDown ? 'connection refused' : '' }
+    },
+    onError: (error) => cluster.problems.push(error.message),
+  })
+  onTestFinished(async () => {
+    await notifier.stop()
+    await cluster[Symbol.asyncDispose]()
+  })
+  const create = (name: string, own: object) =>
+    cluster.call('CreateNotificationTarget', {
+      name,
+      spec: { url, urgentOnly: true, groupSeconds: 4, ...own },
+    })
+  await create('ops', spec)
+  return {
+    attempts,
+    cluster,
+    create,
+    received,
+    world,
+    status: () => cluster.state.table('notificationTarget').get('ops')!.status,
+    async setOffline(nodes: string[], seconds = 10) {
+      world.problems = nodes.length > 0 ? [offline(...nodes)] : []
+      await cluster.wait(seconds)
+    },
+    summaries: () =>
+      received.map(
+        ({ changes }) => changes!.opened[0]?.summary ?? `over: ${changes!.resolved[0]!.summary}`,
+      ),
+  }
+}
+
+it('reports a burst once, a node that fails again, and the end', async () => {
+  const { setOffline, summaries } = await setUp()
+  await setOffline(['brief'], 2)
+  await setOffline([])
+  await setOffline(['a'], 2)
+  for (const nodes of [['a', 'b'], ['a'], ['a', 'b'], ['c'], []]) await setOffline(nodes)
+  expect(summaries()).toEqual(['a,b offline', 'a,b offline', 'c offline', 'over: c offline'])
+})
+
+it('reports a burst that does not end', async () => {
+  const { received, setOffline } = await setUp()
+  for (let step = 0; step < 9; step++) await setOffline([`n${step}`], 2)
+  expect(received).toHaveLength(1)
+})
+
+it('retries with the same ID after a leader change, and then never again', async () => {
+  const { attempts, cluster, setOffline, status, summaries, world } = await setUp()
+  world.isDown = true
+  await setOffline(['a'])
+  expect(await cluster.findings()).toContainEqual(
+    expect.objectContaining({ reason: 'NotificationFailing', effect: 'connection refused' }),
+  )
+  world.isDown = false
+  for (let change = 0; change < 2; change++) {
+    await cluster.failOver()
+    await cluster.wait(10)
+  }
+  expect(summaries()).toEqual(['a offline'])
+  expect(new Set(attempts.map(({ message }) => message.id)).size).toBe(1)
+  expect(status()).toMatchObject({ error: '', queued: 0 })
+})
+
+it('drops the oldest messages from a full queue, and says so', async () => {
+  const { cluster, received, setOffline, status, summaries, world } = await setUp()
+  world.isDown = true
+  const nodes = Array.from({ length: 23 }, (_, index) => `n${index}`)
+  for (const node of nodes) await setOffline([node], 8)
+  expect(status()).toMatchObject({ queued: 20, dropped: 3 })
+  world.isDown = false
+  await cluster.call('SetNotificationTargetSecrets', { name: 'ops', secretPath: '/corrected' })
+  await cluster.wait(25)
+  expect(summaries()).toEqual(nodes.slice(3).map((node) => `${node} offline`))
+  expect(received[0]!.droppedMessages).toBe(3)
+})
+
+it('is not delayed by a receiver that hangs', async () => {
+  const { create, setOffline, summaries } = await setUp()
+  await create('hangs', { url: 'https://hangs.invalid', groupSeconds: 1 })
+  await setOffline(['a'])
+  await setOffline([])
+  expect(summaries()).toEqual(['a offline', 'over: a offline'])
+})
+
+it('sends a heartbeat target nothing else', async () => {
+  const { received, setOffline } = await setUp({ heartbeatSeconds: 10 })
+  await setOffline(['a'], 35)
+  expect(received.map(({ type }) => type)).toEqual(Array(3).fill('cluster.heartbeat'))
+})
+
+it('gives a reused name neither the old secrets nor the old messages', async () => {
+  const { attempts, cluster, create, setOffline, summaries, world } = await setUp()
+  await cluster.call('SetNotificationTargetSecrets', { name: 'ops', secretPath: '/token' })
+  world.isDown = true
+  await setOffline(['a'])
+  await cluster.call('DeleteNotificationTarget', { name: 'ops' })
+  await create('ops', {})
+  world.isDown = false
+  await setOffline(['b'])
+  expect(summaries()).toEqual(['b offline'])
+  expect(attempts.at(-1)!.secrets).toEqual({})
+})
+
+it('refuses invalid specs without quoting them', async () => {
+  const { create } = await setUp()
+  const mail = {
+    url: 'smtp://mail.invalid',
+    sender: 'a@example.com',
+    recipients: ['b@example.com'],
+  }
+  const cases = [
+    [{ url: 'ftp://hooks.invalid' }, 'spec.url: must be an http, https, smtp or smtps URL'],
+    [{ url: 'https://me:hunter2@hooks.invalid' }, /^spec.url: must not contain credentials$/],
+    [{ heartbeatSeconds: 1 }, 'spec.heartbeat_seconds'],
+    [{ sender: mail.sender }, 'apply only to e-mail'],
+    [{ ...mail, recipients: [] }, 'spec.recipients'],
+    [{ ...mail, recipients: ['b@example.com\r\nBcc: c@example.com'] }, 'spec.recipients[0]'],
+    [{ ...mail, username: 'me', plaintext: true }, 'never sent without TLS'],
+  ] as const
+  for (const [spec, error] of cases) await expect(create('bad', spec)).rejects.toThrow(error)
+})
