@@ -1,6 +1,6 @@
 import { Node, ReplicaRole, Volume } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { reachLabelsOfNode, reachLabelsOfVolume } from './volume-reach.ts'
+import { reachLabelsOfNode, reachLabelsOfVolume, whyCannotAttach } from './volume-reach.ts'
 
 const replicas = [
   { node: 'replica', role: ReplicaRole.REPLICA_ROLE_DISKFUL, drbdNodeId: 0 },
@@ -8,19 +8,39 @@ const replicas = [
 ]
 const volume = Volume.fromPartial({ meta: { name: 'data' }, status: { replicas } })
 
+function nodeOf(name: string, moduleVersion: string, address = '192.0.2.1'): Node {
+  const replication = { address, moduleVersion, quorum: !moduleVersion.startsWith('8') }
+  return Node.fromPartial({
+    meta: { name },
+    status: moduleVersion === 'none' ? {} : { replication },
+  })
+}
+
+/** The answers of the labels and of the extender. */
+function canAttach(node: Node, oldPeer = ''): boolean[] {
+  const nodes = new Map(oldPeer ? [[oldPeer, nodeOf(oldPeer, '8.4.11')]] : [])
+  const labels = reachLabelsOfNode(node, [volume], nodes, nodes.size > 0)
+  return [
+    reachLabelsOfVolume(volume).some((label) => labels.includes(label)),
+    whyCannotAttach(node, volume, nodes) === undefined,
+  ]
+}
+
 it.each([
-  ['replica', '8.4.11', true, true],
-  ['replica', '9.2.16', false, true],
-  ['other', '9.2.16', false, false],
-  ['other', '9.2.19', false, true],
-  ['other', '9.3.2', false, false],
-  ['other', '9.3.3', false, true],
-  ['other', '9.3.3', true, false],
-])(
-  'node %s with DRBD %s, 8.4 among its peers: %s, attaches: %s',
-  (name, moduleVersion, hasOldPeers, attaches) => {
-    const node = Node.fromPartial({ meta: { name }, status: { replication: { moduleVersion } } })
-    const labels = reachLabelsOfNode(node, [volume], hasOldPeers)
-    expect(reachLabelsOfVolume(volume).some((label) => labels.includes(label))).toBe(attaches)
-  },
-)
+  ['replica', '8.4.11', 'replica', true],
+  ['replica', '9.2.16', '', true],
+  ['replica', 'none', '', false],
+  ['other', 'none', '', false],
+  ['other', '9.2.16', '', false],
+  ['other', '9.2.19', '', true],
+  ['other', '9.3.2', '', false],
+  ['other', '9.3.3', '', true],
+  ['other', '9.3.3', 'replica', false],
+  ['other', '9.3.3', 'unrelated', true],
+])('node %s with DRBD %s, and 8.4 on "%s", attaches: %s', (name, version, oldPeer, attaches) => {
+  expect(canAttach(nodeOf(name, version), oldPeer)).toEqual([attaches, attaches])
+})
+
+it('keeps pods off a node that peers cannot reach', () => {
+  expect(canAttach(nodeOf('other', '9.3.3', '127.0.0.1'))).toEqual([false, false])
+})

@@ -1,11 +1,14 @@
 /**
- * Keeps pods on nodes that can attach their replicated volumes, if a DRBD version has no diskless
- * clients. A PersistentVolume's node affinity is immutable, so it names node labels, which follow
- * replica moves and DRBD upgrades.
+ * Keeps pods on nodes that can attach their replicated volumes. A PersistentVolume's node affinity
+ * can be set only once, so it names node labels, which follow replica moves and changes of DRBD.
  */
 import { createHash } from 'node:crypto'
 import { type Node, ReplicaPhase, ReplicaRole, type Volume } from '@keelson/shared/api'
-import { supportsDisklessClients } from '@keelson/shared/model'
+import {
+  isLocalOnlyAddress,
+  REPLICATION_CAPABILITY,
+  supportsDisklessClients,
+} from '@keelson/shared/model'
 import { isReplicated } from './volume.ts'
 
 /** The prefix of these labels. Their value is "true". */
@@ -20,9 +23,15 @@ function labelOf({ meta }: Volume): string {
   return REACH_PREFIX + (fits ? name : createHash('sha256').update(name).digest('hex').slice(0, 40))
 }
 
-/** Whether the node's DRBD attaches only volumes that have a replica there. */
+function hasDrbd({ status }: Node): boolean {
+  return Boolean(status?.replication || status?.capabilities.includes(REPLICATION_CAPABILITY))
+}
+
+/** Whether the node's DRBD version or address rules out volumes without a replica there. */
 export function needsLocalReplica(node: Node | undefined): boolean {
-  return !supportsDisklessClients(node?.status?.replication?.moduleVersion ?? '')
+  const { address = '', moduleVersion = '' } = node?.status?.replication ?? {}
+  if (isLocalOnlyAddress(address) && !node?.status?.simulated) return true
+  return !supportsDisklessClients(moduleVersion)
 }
 
 /** Whether the node runs DRBD 8.4, whose replicas serve no diskless client of any version. */
@@ -31,7 +40,7 @@ export function refusesClients(node: Node | undefined): boolean {
 }
 
 /** Whether a node has a replica of the volume that holds data and stays. */
-export function hasReplicaOn({ status }: Volume, name: string): boolean {
+function hasReplicaOn({ status }: Volume, name: string): boolean {
   return status!.replicas.some(
     ({ node, phase, role }) =>
       node === name &&
@@ -40,9 +49,18 @@ export function hasReplicaOn({ status }: Volume, name: string): boolean {
   )
 }
 
-/** Whether new PersistentVolumes need a node affinity. */
-export function isReachLimited(nodes: ReadonlyMap<string, Node>): boolean {
-  return [...nodes.values()].some(needsLocalReplica)
+/** Why the node cannot attach a replicated volume; undefined if it can. */
+export function whyCannotAttach(
+  node: Node,
+  volume: Volume,
+  nodes: ReadonlyMap<string, Node>,
+): string | undefined {
+  const { name } = volume.meta!
+  if (!hasDrbd(node)) return `the node has no DRBD, which volume ${name} needs`
+  if (hasReplicaOn(volume, node.meta!.name)) return undefined
+  const isOnOldDrbd = volume.status!.replicas.some((one) => refusesClients(nodes.get(one.node)))
+  if (!needsLocalReplica(node) && !isOnOldDrbd) return undefined
+  return `the node has no replica of volume ${name}, and cannot be its diskless client`
 }
 
 /** A node needs one of these labels to attach the volume. */
@@ -54,11 +72,15 @@ export function reachLabelsOfVolume(volume: Volume): readonly string[] {
 export function reachLabelsOfNode(
   node: Node | undefined,
   volumes: Iterable<Volume>,
+  nodes: ReadonlyMap<string, Node>,
   hasOldPeers: boolean,
 ): readonly string[] {
-  if (!node?.status?.replication) return []
+  if (!node || !hasDrbd(node)) return []
   if (!needsLocalReplica(node) && !hasOldPeers) return [ANY_VOLUME]
+  // A label for every volume in the cluster could exceed the size limit of a Node object.
+  const isMember = ({ status }: Volume): boolean =>
+    status!.replicas.some((replica) => replica.node === node.meta!.name)
   return [...volumes]
-    .filter((one) => isReplicated(one) && hasReplicaOn(one, node.meta!.name))
+    .filter((one) => isReplicated(one) && isMember(one) && !whyCannotAttach(node, one, nodes))
     .map(labelOf)
 }

@@ -22,10 +22,13 @@ const CAPABILITIES = [
   Rpc.LIST_VOLUMES_PUBLISHED_NODES,
 ]
 
-/** Creates the handlers. */
-export function createControllerService(cluster: Cluster): ServiceHandlers<Methods> {
+/** Creates the handlers. `labelsNodes`: the layer's controllers run too. */
+export function createControllerService(
+  cluster: Cluster,
+  labelsNodes: boolean,
+): ServiceHandlers<Methods> {
   return {
-    ...volumeHandlers(cluster),
+    ...volumeHandlers(cluster, labelsNodes),
     ...publishHandlers(cluster),
     ...snapshotHandlers(cluster),
     ...capacityHandlers(cluster),

@@ -16,7 +16,6 @@ import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
   type Cluster,
-  isReachLimited,
   isReplicated,
   reachLabelsOfVolume,
   volumeWriterNodes,
@@ -42,7 +41,7 @@ type Handlers = Pick<
 >
 
 /** Creates the handlers. */
-export function volumeHandlers(cluster: Cluster): Handlers {
+export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers {
   const { api, volumes } = cluster
   return {
     async createVolume(request, context) {
@@ -67,7 +66,7 @@ export function volumeHandlers(cluster: Cluster): Handlers {
         { ...volumeWaitTarget(name), isSettled: isReady },
         context,
       )
-      const created = csiVolume(volume!, isReachLimited(cluster.nodes.all()))
+      const created = csiVolume(volume!, labelsNodes)
       return { volume: { ...created, contentSource: request.volumeContentSource } }
     },
 
@@ -81,9 +80,8 @@ export function volumeHandlers(cluster: Cluster): Handlers {
     async listVolumes({ maxEntries, startingToken }) {
       const there = [...volumes.all().values()].filter(({ meta }) => !meta?.deletionRequestedAt)
       const { items, nextToken } = paginateByName(there, maxEntries, startingToken)
-      const isLimited = isReachLimited(cluster.nodes.all())
       const entries = items.map((volume) => ({
-        volume: csiVolume(volume, isLimited),
+        volume: csiVolume(volume, labelsNodes),
         status: { publishedNodeIds: [...volumeWriterNodes(volume)] },
       }))
       return { entries, nextToken }
@@ -207,9 +205,9 @@ export function volumeWaitTarget(name: string) {
   }
 }
 
-/** A volume as Kubernetes sees it. Every node can attach a replicated one, unless `isLimited`. */
-function csiVolume(volume: Volume, isLimited: boolean): CsiVolume {
-  const labels = isLimited ? reachLabelsOfVolume(volume) : []
+/** A volume as Kubernetes sees it. Without node labels, a replicated one has no topology. */
+function csiVolume(volume: Volume, labelsNodes: boolean): CsiVolume {
+  const labels = labelsNodes ? reachLabelsOfVolume(volume) : []
   const places = isReplicated(volume)
     ? labels.map((label) => ({ [label]: 'true' }))
     : volume.status!.replicas.map(({ node }) => ({ [NODE_SEGMENT]: node }))

@@ -1,6 +1,6 @@
 /** Filters and scores nodes for a pod by the location of its volumes. */
 import { type Node, NodePhase, ReplicaPhase, ReplicaRole, type Volume } from '@keelson/shared/api'
-import { hasReplicaOn, isReplicated, needsLocalReplica } from '../cluster/index.ts'
+import { isReplicated, whyCannotAttach } from '../cluster/index.ts'
 
 /** Highest score that the scheduler knows. */
 const BEST = 10
@@ -29,9 +29,14 @@ export function whyCannotMount(name: string, host: Node | undefined): string | u
   return `the Keelson agent on node ${name} is unreachable${silence}`
 }
 
-/** Why the node's DRBD cannot attach the volumes, for PersistentVolumes without a node affinity. */
-export function whyCannotAttach(host: Node, volumes: readonly Volume[]): string | undefined {
-  if (!needsLocalReplica(host)) return undefined
-  const remote = volumes.find((one) => isReplicated(one) && !hasReplicaOn(one, host.meta!.name))
-  return remote && `the node's DRBD version needs a local replica of volume ${remote.meta!.name}`
+/** Why the node cannot attach one of the volumes; undefined if it can attach all. */
+export function whyCannotAttachAll(
+  host: Node,
+  volumes: readonly Volume[],
+  hosts: ReadonlyMap<string, Node>,
+): string | undefined {
+  return volumes
+    .filter(isReplicated)
+    .map((volume) => whyCannotAttach(host, volume, hosts))
+    .find(Boolean)
 }

@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Node } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type ClaimLookup, findPodVolumes, type Pod } from '../kinds/index.ts'
-import { localityScores, whyCannotAttach, whyCannotMount } from './scoring.ts'
+import { localityScores, whyCannotAttachAll, whyCannotMount } from './scoring.ts'
 
 /** The cached state that the extender answers from. */
 export interface ExtenderState {
@@ -89,7 +89,8 @@ async function answer(request: IncomingMessage, picture: ExtenderState): Promise
     for (const node of names) {
       const host = picture.hostOf(node)
       const refusal =
-        whyCannotMount(host, hosts.get(host)) ?? whyCannotAttach(hosts.get(host)!, volumes)
+        whyCannotMount(host, hosts.get(host)) ??
+        whyCannotAttachAll(hosts.get(host)!, volumes, hosts)
       if (refusal !== undefined) refusals.set(node, refusal)
     }
   }

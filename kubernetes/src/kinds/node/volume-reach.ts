@@ -40,7 +40,8 @@ export function createVolumeReachController(world: ControllerContext): Controlle
       const host = cluster.nodes.all().get(nodes.hostOf(name))
       const hasOldPeers = oldPeers.size > 0
       if (hasOldPeers || needsLocalReplica(host)) limited.add(name)
-      const wanted = new Set(reachLabelsOfNode(host, cluster.volumes.all().values(), hasOldPeers))
+      const volumes = cluster.volumes.all().values()
+      const wanted = new Set(reachLabelsOfNode(host, volumes, cluster.nodes.all(), hasOldPeers))
       const present = new Set(
         Object.keys(node.metadata.labels ?? {}).filter((key) => key.startsWith(REACH_PREFIX)),
       )

@@ -79,6 +79,15 @@ function isLabel(label: string, value: string | undefined): boolean {
   }
 }
 
+/** Selects the nodes that can attach the volume. */
+export function nodeAffinityOf(volume: Volume): object {
+  const nodes = volume.status!.replicas.map(({ node }) => node)
+  const places = isReplicated(volume)
+    ? reachLabelsOfVolume(volume).map((key) => ({ key, operator: 'In', values: ['true'] }))
+    : [{ key: NODE_SEGMENT, operator: 'In', values: nodes }]
+  return { required: { nodeSelectorTerms: places.map((one) => ({ matchExpressions: [one] })) } }
+}
+
 /** A provisioner that is at work makes the object within this time. */
 const PROVISIONING_MS = 120_000
 
@@ -91,7 +100,6 @@ export function planMissingPersistentVolume(
   volume: Volume,
   claim: Claim | undefined,
   now: number,
-  isReachLimited = false,
 ): PersistentVolume | number | undefined {
   const [namespace, name] = claimOf(volume)?.split('/') ?? []
   const { createdAt, deletionRequestedAt, labels, name: handle } = volume.meta!
@@ -100,14 +108,7 @@ export function planMissingPersistentVolume(
   const isBeingMade = !claim?.spec.volumeName && (!claim || handle === `pvc-${claim.metadata.uid}`)
   const earlyMs = (createdAt?.getTime() ?? 0) + PROVISIONING_MS - now
   if (isBeingMade && earlyMs > 0) return earlyMs
-  const nodes = volume.status!.replicas
   const isBound = claim?.spec.volumeName === handle
-  const place = { key: NODE_SEGMENT, operator: 'In', values: nodes.map(({ node }) => node) }
-  const reach = isReachLimited ? reachLabelsOfVolume(volume) : []
-  const places = isReplicated(volume)
-    ? reach.map((key) => ({ key, operator: 'In', values: ['true'] }))
-    : [place]
-  const nodeSelectorTerms = places.map((one) => ({ matchExpressions: [one] }))
   const filesystem = labels[FILESYSTEM]
   return {
     metadata: {
@@ -125,7 +126,7 @@ export function planMissingPersistentVolume(
       persistentVolumeReclaimPolicy: 'Retain',
       storageClassName: labels[CLASS] ?? '',
       volumeMode: labels[MODE] ?? 'Filesystem',
-      ...(places.length > 0 && { nodeAffinity: { required: { nodeSelectorTerms } } }),
+      nodeAffinity: nodeAffinityOf(volume),
     },
   }
 }
