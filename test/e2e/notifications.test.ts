@@ -68,7 +68,6 @@ beforeAll(async () => {
       `--join-token-file=${path('token')}`,
       '--count=6',
       '--racks=3',
-      '--ephemeral',
       '--log-level=error',
     ]),
   )
