@@ -11,6 +11,9 @@ backupTarget: { meta: { name: nas }, spec: { location: /mnt/backups/ } }
 snapshots:
   - { meta: { name: nightly }, spec: { volume: data } }
   - { meta: { name: installed }, spec: { volume: web-root } }
+floatingIp:
+  meta: { name: db, tenant: shop }
+  spec: { network: public, address: 192.0.2.77, virtualMachine: db }
 loadBalancer:
   meta: { name: front, tenant: shop }
   spec:

@@ -1,6 +1,6 @@
 /** Fills a test cluster with a resource of every kind. */
 import type { TestCluster } from './cluster.ts'
-import { network, nic, vm } from './examples.ts'
+import { EXTERNAL, network, nic, vm } from './examples.ts'
 
 const SIZE = { sizeBytes: 2 ** 20, replicas: 2 }
 const DISKS = ['root', 'logs', 'swap'].map((name) => ({ name, newVolume: { spec: SIZE } }))
@@ -10,6 +10,7 @@ const PUBLIC_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
 const OF_ADMINISTRATOR: Readonly<Record<string, object>> = {
   CreateStorageClass: { name: 'gold', spec: { replicas: 2 } },
   CreateHardwareProfile: { name: 'small', spec: { description: 'one socket' } },
+  CreateNetwork: network('uplink', '203.0.113', { ...EXTERNAL, sharedWithChildren: true }),
   CreateBridge: { name: 'br9', spec: { node: 'n0' } },
   CreateNotificationTarget: { name: 'ops', spec: { url: 'http://127.0.0.1:1' } },
   CreateBackupTarget: { name: 'nas', spec: { location: '/mnt/backups' } },
@@ -32,6 +33,7 @@ const OF_TENANT: Readonly<Record<string, object>> = {
   CreateRouter: { name: 'edge', spec: { networks: ['lan'] } },
   CreateSecurityGroup: { name: 'web', spec: { rules: [{ groups: ['web'] }] } },
   CreateLoadBalancer: { name: 'front', spec: { router: 'edge', network: 'lan', ports: PORTS } },
+  CreateFloatingIp: { name: 'www', spec: { network: 'uplink', virtualMachine: 'web' } },
   CreateSshKey: { name: 'ada', spec: { publicKey: PUBLIC_KEY } },
   CreateSchedule: {
     name: 'yearly',

@@ -57,6 +57,8 @@ export function duplicateAddresses(state: StateView): readonly string[] {
   for (const { status } of state.virtualMachines.values())
     for (const { ipAddresses, network } of status.interfaces) add(network, ipAddresses)
   for (const { place, status } of state.table('loadBalancer').values()) add(place, [status.address])
+  for (const { spec, status } of state.table('floatingIp').values())
+    add(spec.network, [status.address])
   for (const { probes = {}, spec, status } of state.table('router').values()) {
     if (status.phase === 'Deleting') continue
     for (const [network, addresses] of Object.entries(probes)) add(network, addresses)

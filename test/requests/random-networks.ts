@@ -80,6 +80,21 @@ export function routerSpec(
   }
 }
 
+/** An update keeps the network. */
+export function floatingIpSpec(
+  { address, chance, existing, pick, state }: Draw,
+  name: string,
+): object {
+  const external = [...state.table('network').values()].filter(({ spec }) => spec.kind !== 'Geneve')
+  const network =
+    state.table('floatingIp').get(name)?.spec.network ?? pick(external)?.meta.name ?? ''
+  return {
+    network,
+    address: chance(0.2) ? address(network) : '',
+    virtualMachine: chance(0.6) ? existing('virtualMachine') : '',
+  }
+}
+
 /** An update keeps the router and the network, which cannot change. */
 export function balancerSpec(
   { address, chance, existing, list, pick, state }: Draw,

@@ -7,7 +7,14 @@ import type { ObjectMeta } from '@keelson/shared/model'
 import { KINDS } from '../../coordinator/src/kinds/index.ts'
 import type { RecordKind } from '../../coordinator/src/state/index.ts'
 import type { Draw } from './draw.ts'
-import { balancerSpec, bridgeSpec, groupSpec, networkSpec, routerSpec } from './random-networks.ts'
+import {
+  balancerSpec,
+  bridgeSpec,
+  floatingIpSpec,
+  groupSpec,
+  networkSpec,
+  routerSpec,
+} from './random-networks.ts'
 
 /** A method and its request in proto3 JSON. */
 export type Request = readonly [method: string, fields: object]
@@ -128,6 +135,7 @@ function withSpec(
 export const RESOURCES: Readonly<Record<string, Resource>> = {
   Network: withSpec('Network', 'network', 8, networkSpec),
   Router: withSpec('Router', 'router', 8, routerSpec),
+  FloatingIp: withSpec('FloatingIp', 'floatingIp', 4, floatingIpSpec),
   LoadBalancer: withSpec('LoadBalancer', 'loadBalancer', 4, balancerSpec),
   SecurityGroup: withSpec('SecurityGroup', 'securityGroup', 3, groupSpec),
   SshKey: withSpec('SshKey', 'sshKey', 1, ({ pick }) => ({

@@ -24,6 +24,7 @@ export const OWNED: Readonly<Record<string, object>> = {
   Volume: { spec: SIZE },
   Snapshot: { volume: 'own' },
   VirtualMachine: vm('own', { ...HALTED, ...nic('own'), disks: [ROOT] }),
+  FloatingIp: { spec: { network: 'out', virtualMachine: 'own' } },
   VmSnapshot: { virtualMachine: 'own' },
   Backup: { virtualMachine: 'own' },
   Image: { spec: { volume: 'own' } },
@@ -57,7 +58,7 @@ export async function startReferringCluster(): Promise<BackupCluster> {
 }
 
 async function referToWorkloads({ call, run }: BackupCluster): Promise<void> {
-  await call('CreateNetwork', network('out', '192.0.2', EXTERNAL))
+  await call('CreateNetwork', network('out', '192.0.2', { ...EXTERNAL, sharedWithChildren: true }))
   await call('CreateNetwork', network('lan', '10.1.0'))
   await call('CreateStorageClass', { name: 'single', spec: { replicas: 1 } })
   await call('CreateVolume', { name: 'books', spec: { ...SIZE, nodes: ['n0'] } })

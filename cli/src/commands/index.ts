@@ -107,6 +107,13 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./router/index.ts')).router,
   },
   {
+    name: 'floating-ip',
+    resource: 'FloatingIp',
+    summary: 'reserve floating IPs and assign them to VMs',
+    heading: 'Networks:',
+    load: async () => (await import('./floating-ip/index.ts')).floatingIp,
+  },
+  {
     name: 'load-balancer',
     resource: 'LoadBalancer',
     summary: 'manage load balancers',

@@ -23,7 +23,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
   ['Image'],
   ['Network'],
   ['SecurityGroup'],
-  ['Router'],
+  ['Router', 'FloatingIp'],
   ['Volume'],
   ['VirtualMachine', 'LoadBalancer'],
   ['Snapshot'],
@@ -34,6 +34,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
 
 /** Fields of a spec that name another resource, with its noun. */
 const REFERENCES: Partial<Record<ResourceName, Readonly<Record<string, string>>>> = {
+  FloatingIp: { network: 'network', virtualMachine: 'vm' },
   HardwareProfile: { extends: 'profile' },
   Image: { volume: 'volume' },
   LoadBalancer: { router: 'router', network: 'network' },

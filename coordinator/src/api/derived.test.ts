@@ -37,6 +37,13 @@ it('what is not said to be derived is shown as it is stored, for lists are chose
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }]
   await ask('CreateNetwork', { name: 'back', spec: { subnets } })
   await ask('CreateRouter', { name: 'inner', spec: { networks: ['back'] } })
+  const external = {
+    kind: 'NETWORK_KIND_FLAT',
+    physicalNetwork: 'public',
+    subnets: [{ cidr: '192.0.2.0/24', gateway: '192.0.2.1' }],
+  }
+  await ask('CreateNetwork', { name: 'out', spec: external })
+  await ask('CreateFloatingIp', { name: 'www', spec: { network: 'out', virtualMachine: 'web' } })
   const ports = [{ protocol: 'TRAFFIC_PROTOCOL_TCP', port: 80 }]
   await ask('CreateLoadBalancer', {
     name: 'front',

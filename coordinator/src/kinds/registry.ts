@@ -19,6 +19,7 @@ import { setting } from './cluster/setting/index.ts'
 import { shutdown } from './cluster/shutdown/index.ts'
 import { tenant } from './cluster/tenant/index.ts'
 import { bridge } from './networks/bridge/index.ts'
+import { floatingIp } from './networks/floating-ip/index.ts'
 import { loadBalancer } from './networks/load-balancer/index.ts'
 import { network } from './networks/network/index.ts'
 import { router } from './networks/router/index.ts'
@@ -67,6 +68,7 @@ export const KINDS = [
   bridge,
   network,
   router,
+  floatingIp,
   loadBalancer,
   securityGroup,
   oidc,

@@ -4,6 +4,7 @@
  */
 
 import {
+  type FloatingIp,
   type LoadBalancer,
   type Node,
   type Router,
@@ -47,6 +48,8 @@ export interface NetworkAllocations {
   readonly keys: ReadonlySet<number>
   /** Addresses that are taken. */
   readonly addresses: ReadonlySet<string>
+  /** Its reserved floating IPs that are assigned: addresses by VM. */
+  readonly floatingIps: ReadonlyMap<string, string>
   /** The nodes and migration targets of its VMs, sorted. */
   readonly nodes: readonly string[]
   /** Name of the router that it is in; empty for none. */
@@ -76,6 +79,8 @@ interface Seat {
   readonly addresses: readonly string[]
   readonly key?: number
   readonly port?: Port
+  /** The VM that a floating IP is assigned to. */
+  readonly target?: string
   /** The router that routes for the network, if this is its seat. */
   readonly router?: string
 }
@@ -95,6 +100,7 @@ const NOTHING: NetworkAllocations = {
   ports: new Map(),
   keys: new Set(),
   addresses: new Set(),
+  floatingIps: new Map(),
   nodes: [],
   router: '',
 }
@@ -154,12 +160,17 @@ function seatsOfBalancer({ place, status }: BalancerSeat): readonly Seat[] {
   return [{ network: place, addresses: [status.address] }]
 }
 
+function seatsOfFloatingIp({ spec, status }: FloatingIp): readonly Seat[] {
+  return [{ network: spec.network, addresses: [status.address], target: spec.virtualMachine }]
+}
+
 function seatsOfNode({ unmanagedVms = [] }: NodeRecord): readonly Seat[] {
   return unmanagedVms.flatMap(({ ports }) => ports)
 }
 
 const SEATS = {
   node: seatsOfNode,
+  floatingIp: seatsOfFloatingIp,
   loadBalancer: seatsOfBalancer,
   router: seatsOfRouter,
   virtualMachine: seatsOfVm,
@@ -254,6 +265,9 @@ function addedUp(seats: readonly Seat[]): NetworkAllocations {
     ports: new Map(ports.map((port) => [port.key, port])),
     keys: new Set(seats.flatMap(({ key }) => key ?? [])),
     addresses: new Set(seats.flatMap(({ addresses }) => addresses)),
+    floatingIps: new Map(
+      seats.flatMap(({ addresses, target }) => (target ? [[target, addresses[0]!]] : [])),
+    ),
     nodes: [...new Set(nodes)].filter((node) => node !== '').sort(),
     router: seats.find(({ router }) => router !== undefined)?.router ?? '',
   }

@@ -212,6 +212,7 @@ const SCHEMA_19 = additive(NEW_IN_SCHEMA_19, [])
 const SCHEMA_20 = additive(NEW_IN_SCHEMA_20, ['deletedTenant', 'sshKey'])
 
 const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, [
+  'floatingIp',
   'formerName',
   'idempotencyKey',
   'notificationQueue',

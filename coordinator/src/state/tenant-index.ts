@@ -5,6 +5,7 @@
  */
 
 import {
+  type FloatingIp,
   type Image,
   isHidden,
   type LoadBalancer,
@@ -210,6 +211,7 @@ const USES = {
   dataBackup: useOfBackup,
   network: useOfNetwork,
   router: useOfRouter,
+  floatingIp: ({ meta }: FloatingIp) => useOfOutside(meta.tenant, 1),
   loadBalancer: useOfBalancer,
 } as const
 type Counted = keyof typeof USES

@@ -47,6 +47,7 @@ export interface Services {
   readonly consoles: Service<typeof api.ConsoleServiceService>
   readonly disks: Service<typeof api.DiskServiceService>
   readonly events: Service<typeof api.EventServiceService>
+  readonly floatingIps: Service<typeof api.FloatingIpServiceService>
   readonly hardwareProfiles: Service<typeof api.HardwareProfileServiceService>
   readonly images: Service<typeof api.ImageServiceService>
   readonly loadBalancers: Service<typeof api.LoadBalancerServiceService>
@@ -82,6 +83,7 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   consoles: api.ConsoleServiceService,
   disks: api.DiskServiceService,
   events: api.EventServiceService,
+  floatingIps: api.FloatingIpServiceService,
   hardwareProfiles: api.HardwareProfileServiceService,
   images: api.ImageServiceService,
   loadBalancers: api.LoadBalancerServiceService,

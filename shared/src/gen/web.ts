@@ -782,6 +782,36 @@ export const watchEvents: Method<{ readonly subject?: string; readonly afterSequ
   answer: () => WatchEventsResponseShape,
 }
 
+export const createFloatingIp: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, CreateFloatingIpResponse> = {
+  path: '/keelson.v1.FloatingIpService/CreateFloatingIp',
+  answer: () => CreateFloatingIpResponseShape,
+}
+
+export const updateFloatingIp: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateFloatingIpResponse> = {
+  path: '/keelson.v1.FloatingIpService/UpdateFloatingIp',
+  answer: () => UpdateFloatingIpResponseShape,
+}
+
+export const listFloatingIps: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListFloatingIpsResponse> = {
+  path: '/keelson.v1.FloatingIpService/ListFloatingIps',
+  answer: () => ListFloatingIpsResponseShape,
+}
+
+export const getFloatingIp: Method<{ readonly name?: string }, GetFloatingIpResponse> = {
+  path: '/keelson.v1.FloatingIpService/GetFloatingIp',
+  answer: () => GetFloatingIpResponseShape,
+}
+
+export const watchFloatingIps: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly includeComputed?: boolean }, WatchFloatingIpsResponse> = {
+  path: '/keelson.v1.FloatingIpService/WatchFloatingIps',
+  answer: () => WatchFloatingIpsResponseShape,
+}
+
+export const deleteFloatingIp: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteFloatingIpResponse> = {
+  path: '/keelson.v1.FloatingIpService/DeleteFloatingIp',
+  answer: () => DeleteFloatingIpResponseShape,
+}
+
 export const createHardwareProfile: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateHardwareProfileResponse> = {
   path: '/keelson.v1.HardwareProfileService/CreateHardwareProfile',
   answer: () => CreateHardwareProfileResponseShape,
@@ -2040,6 +2070,34 @@ export interface ListEventsResponse {
 
 export interface WatchEventsResponse {
   readonly event?: model.Event
+}
+
+export interface CreateFloatingIpResponse {
+  readonly floatingIp?: model.FloatingIp
+}
+
+export interface UpdateFloatingIpResponse {
+  readonly floatingIp?: model.FloatingIp
+}
+
+export interface ListFloatingIpsResponse {
+  readonly floatingIps: readonly model.FloatingIp[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetFloatingIpResponse {
+  readonly floatingIp?: model.FloatingIp
+}
+
+export interface WatchFloatingIpsResponse {
+  readonly type: model.WatchType
+  readonly floatingIp?: model.FloatingIp
+  readonly resourceVersion: number
+}
+
+export interface DeleteFloatingIpResponse {
 }
 
 export interface CreateHardwareProfileResponse {
@@ -4938,6 +4996,53 @@ const EventShape: Shape = {
 
 const WatchEventsResponseShape: Shape = {
   event: { maybe: () => EventShape },
+}
+
+const CreateFloatingIpResponseShape: Shape = {
+  floatingIp: { maybe: () => FloatingIpShape },
+}
+
+const FloatingIpShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => FloatingIpSpecShape,
+  status: () => FloatingIpStatusShape,
+}
+
+const FloatingIpSpecShape: Shape = {
+  network: '',
+  address: '',
+  virtualMachine: '',
+}
+
+const FloatingIpStatusShape: Shape = {
+  address: '',
+  phase: { after: 'FLOATING_IP_PHASE_' },
+  message: '',
+  internalAddress: '',
+}
+
+const UpdateFloatingIpResponseShape: Shape = {
+  floatingIp: { maybe: () => FloatingIpShape },
+}
+
+const ListFloatingIpsResponseShape: Shape = {
+  floatingIps: [() => FloatingIpShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetFloatingIpResponseShape: Shape = {
+  floatingIp: { maybe: () => FloatingIpShape },
+}
+
+const WatchFloatingIpsResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  floatingIp: { maybe: () => FloatingIpShape },
+  resourceVersion: 0,
+}
+
+const DeleteFloatingIpResponseShape: Shape = {
 }
 
 const CreateHardwareProfileResponseShape: Shape = {

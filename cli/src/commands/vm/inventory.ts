@@ -2,11 +2,12 @@
  * `keelson vm inventory`: print VMs as an Ansible inventory. It has only names, labels and
  * allocated addresses. Their syntax excludes templates, which Ansible would evaluate.
  */
-import type { Router, VirtualMachine } from '@keelson/shared/api'
+import type { FloatingIp, Router, VirtualMachine } from '@keelson/shared/api'
 import { virtualMachinePhaseCodec } from '@keelson/shared/codec'
+import { isCode } from '@keelson/shared/errors'
 import { localName, qualifiedName } from '@keelson/shared/model'
 import { listAll } from '../../noun/index.ts'
-import { defineVerb, text, type Verb } from '../../verb/index.ts'
+import { defineVerb, type Session, text, type Verb } from '../../verb/index.ts'
 
 interface Host {
   readonly name: string
@@ -29,15 +30,18 @@ export const inventory: Verb = defineVerb({
   },
   examples: ['vm inventory', 'vm inventory --tenant shop -l app=web'],
   async run({ flags: { selector = '', tenant = '' }, session }) {
-    const [vms, routers] = await Promise.all([
+    const [vms, routers, reserved] = await Promise.all([
       listAll<VirtualMachine>(session, 'VirtualMachine', { labelSelector: selector, tenant }),
       listAll<Router>(session, 'Router', {}),
+      listReservedIps(session),
     ])
     const floatingIps = new Map(
       routers.items
         .flatMap(({ status }) => status?.floatingAddresses ?? [])
         .map(({ address, virtualMachine }) => [virtualMachine, address]),
     )
+    for (const { spec, status } of reserved)
+      if (spec && status?.internalAddress) floatingIps.set(spec.virtualMachine, status.address)
     const existing = vms.items.filter(({ meta }) => !meta?.deletionRequestedAt)
     const json = inventoryOf(existing.map((vm) => hostOf(vm, floatingIps)))
     await session.print({
@@ -47,6 +51,16 @@ export const inventory: Verb = defineVerb({
     })
   },
 })
+
+/** An older coordinator has none. */
+async function listReservedIps(session: Session): Promise<readonly FloatingIp[]> {
+  try {
+    return (await listAll<FloatingIp>(session, 'FloatingIp', {})).items
+  } catch (error) {
+    if (isCode(error, 'UNIMPLEMENTED')) return []
+    throw error
+  }
+}
 
 function hostOf({ meta, status }: VirtualMachine, floatingIps: ReadonlyMap<string, string>): Host {
   const { labels, name, tenant = '', uid } = meta!

@@ -28,6 +28,13 @@ interface Names {
   readonly tenant: string
 }
 
+const UPLINK = {
+  kind: 'NETWORK_KIND_FLAT',
+  physicalNetwork: 'public',
+  sharedWithChildren: true,
+  subnets: [{ cidr: '192.0.2.0/24', gateway: '192.0.2.1' }],
+}
+
 const NOBODY: Names = {
   volume: 'vanished',
   snapshot: 'vanished-daily',
@@ -54,6 +61,7 @@ async function furnish({ ask, report }: Cluster): Promise<void> {
         labels,
         spec: { quota: { networks: tenant === 'shop' ? 5 : 1 } },
       })
+  await ask('CreateNetwork', { name: 'uplink', spec: UPLINK })
   for (const { labels, machine, tenant, volume } of things) {
     await ask('CreateVolume', { name: volume, tenant, labels, spec: SPEC })
     const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: GIB } } }]
@@ -66,6 +74,7 @@ async function furnish({ ask, report }: Cluster): Promise<void> {
     await ask('CreateLoadBalancer', { name: network, tenant, labels, spec: balancer })
     const spec = { compute: COMPUTE, disks, interfaces: [{ name: 'eth0', network }], rules }
     await ask('CreateVirtualMachine', { name: machine, tenant, labels, spec })
+    await ask('CreateFloatingIp', { name: network, tenant, labels, spec: { network: 'uplink' } })
   }
   await report()
   for (const { labels, volume } of things)
@@ -117,7 +126,8 @@ function secretsOf(state: StateView): ReadonlySet<string> {
         meta.uid,
         ...Object.entries(meta.labels).flat(),
       ]
-      const isOwn = isWithin(kind === 'tenant' ? name : tenant, 'shop')
+      // The administrator shares this network with all tenants.
+      const isOwn = name === 'uplink' || isWithin(kind === 'tenant' ? name : tenant, 'shop')
       for (const word of words) (isOwn ? own : secrets).add(word)
     }
   // Every tenant knows that there is a root.
@@ -272,6 +282,15 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   GetRouter: ({ network }) => [{ name: network }],
   UpdateRouter: ({ network }) => [{ name: network, spec: {}, dryRun }],
   DeleteRouter: ({ network }) => [{ name: network, dryRun }],
+  CreateFloatingIp: ({ machine, network, tenant }) => [
+    { name: 'new', tenant, spec: { network: 'uplink' }, dryRun },
+    { name: 'new', spec: { network }, dryRun },
+    { name: 'new', spec: { network: 'uplink', virtualMachine: machine }, dryRun },
+  ],
+  ListFloatingIps: page,
+  GetFloatingIp: ({ network }) => [{ name: network }],
+  UpdateFloatingIp: ({ network }) => [{ name: network, spec: { network: 'uplink' }, dryRun }],
+  DeleteFloatingIp: ({ network }) => [{ name: network, dryRun }],
   CreateLoadBalancer: ({ network, tenant }) => [
     { name: 'new', tenant, spec: { router: network, network, ports: PORTS }, dryRun },
     { name: 'new', spec: { router: network, network, ports: PORTS }, dryRun },

@@ -1,5 +1,5 @@
 /** Prometheus metrics of tenant networks: readiness on nodes, and address usage. */
-import { networks as resource } from '../../kinds/index.ts'
+import { floatingIpStatus, networks as resource } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
 
@@ -16,7 +16,18 @@ export function networkMetrics(state: StateView): readonly Metric[] {
     })),
   )
   const routers = [...state.table('router').values()].filter(({ spec }) => spec.exit)
+  const phases = [...state.table('floatingIp').values()].map(
+    (ip) => floatingIpStatus(state, ip).phase,
+  )
   return [
+    gauge(
+      'floating_ips',
+      'Number of reserved floating IPs by phase.',
+      ['Reserved', 'Assigned', 'Unreachable'].map((phase) => ({
+        labels: { phase },
+        value: phases.filter((one) => one === phase).length,
+      })),
+    ),
     gauge(
       'network_ready',
       'Whether the network is ready on every node that uses it.',

@@ -80,12 +80,18 @@ export function checkDependents(draft: Draft, before: NetworkRecord): void {
     checkRouterNetworks(draft, router)
     if (isInternal) checkFloatingIps(draft, router)
   }
+  for (const { meta, spec } of state.table('floatingIp').values()) {
+    if (spec.network !== name) continue
+    tenants.add(meta.tenant ?? '')
+    if (!externalSubnet(network))
+      refuseOccupied(`floating IP "${meta.name}" needs an IPv4 gateway in network "${name}"`)
+  }
   const excluded = [...tenants].find(
     (one) => mayUseNetwork(one, before) && !mayUseNetwork(one, network),
   )
   if (excluded !== undefined)
     refuseOccupied(
       `network "${name}" must stay shared while tenant "${excluded}" uses it`,
-      "disconnect the tenant's VMs and routers first",
+      "disconnect the tenant's VMs and routers, and delete its floating IPs first",
     )
 }

@@ -2,37 +2,63 @@
  * Releases the floating IPs of a deleted VM, and refuses to remove an interface that one forwards
  * to.
  */
-import type { VirtualMachine } from '@keelson/shared/model'
-import type { Draft } from '../../../state/index.ts'
+import type { FloatingAddress, FloatingIp, VirtualMachine } from '@keelson/shared/model'
+import { createGrouping, type Draft, type StateView } from '../../../state/index.ts'
 import { checkFloatingIps } from './dependents.ts'
 import type { RouterRecord } from './records.ts'
 
-function routersOf(draft: Draft, { status }: VirtualMachine): readonly RouterRecord[] {
+/** The routers of a VM's networks. */
+export function routersOfVm(draft: Draft, { status }: VirtualMachine): readonly RouterRecord[] {
   const names = status.interfaces.map(({ network }) => draft.state.plugged.of(network).router)
   return [...new Set(names)].flatMap((name) => draft.get('router', name) ?? [])
 }
 
 /** FAILED_PRECONDITION if the VM in the draft has lost an interface that a floating IP needs. */
 export function requireFloatingIpInterfaces(draft: Draft, before: VirtualMachine): void {
-  for (const router of routersOf(draft, before)) checkFloatingIps(draft, router, before.meta.name)
+  for (const router of routersOfVm(draft, before)) checkFloatingIps(draft, router, before.meta.name)
 }
 
-/** Releases the floating IPs of a deleted VM, so that the next VM of its name is not exposed. */
+/** Removes a VM's floating IPs from a router's own list. */
+export function removeRouterEntries(draft: Draft, router: RouterRecord, vm: string): void {
+  const { meta, spec, status } = router
+  if (!spec.exit) return
+  const isKept = ({ virtualMachine }: FloatingAddress): boolean => virtualMachine !== vm
+  const exit = { ...spec.exit, floatingAddresses: spec.exit.floatingAddresses.filter(isKept) }
+  draft.put('router', meta.name, {
+    ...router,
+    meta: { ...meta, generation: meta.generation + 1 },
+    spec: { ...spec, exit },
+    status: { ...status, floatingAddresses: status.floatingAddresses.filter(isKept) },
+  })
+}
+
+/**
+ * Takes the floating IPs from a deleted VM, so that the next VM of its name is not exposed.
+ * Reserved ones stay with their owner.
+ */
 export function releaseFloatingIps(draft: Draft, vm: VirtualMachine): void {
-  const isKept = (one: { readonly virtualMachine: string }) => one.virtualMachine !== vm.meta.name
-  for (const router of routersOf(draft, vm)) {
-    const { meta, spec, status } = router
-    const released = status.floatingAddresses.filter((one) => !isKept(one))
-    if (!spec.exit || released.length === 0) continue
-    const exit = { ...spec.exit, floatingAddresses: spec.exit.floatingAddresses.filter(isKept) }
-    draft.put('router', meta.name, {
-      ...router,
-      meta: { ...meta, generation: meta.generation + 1 },
-      spec: { ...spec, exit },
-      status: { ...status, floatingAddresses: status.floatingAddresses.filter(isKept) },
-    })
-    const addresses = released.map(({ address }) => address).join(', ')
-    const message = `${addresses}: VM ${vm.meta.name} was deleted`
-    draft.event('Normal', 'FloatingIpReleased', `router/${meta.name}`, message)
+  const { name } = vm.meta
+  for (const router of routersOfVm(draft, vm)) {
+    const released = router.status.floatingAddresses.filter((one) => one.virtualMachine === name)
+    if (released.length === 0) continue
+    removeRouterEntries(draft, router, name)
+    const message = `${released.map(({ address }) => address).join(', ')}: VM ${name} was deleted`
+    draft.event('Normal', 'FloatingIpReleased', `router/${router.meta.name}`, message)
   }
+  for (const { meta, spec, status } of reservedIpsOf(draft.state, name)) {
+    draft.put('floatingIp', meta.name, {
+      meta: { ...meta, generation: meta.generation + 1 },
+      spec: { ...spec, virtualMachine: '' },
+      status,
+    })
+    const message = `${status.address} is unassigned: VM ${name} was deleted`
+    draft.event('Normal', 'FloatingIpUpdated', `floating-ip/${meta.name}`, message)
+  }
+}
+
+const byVm = createGrouping<FloatingIp>(({ spec }) => spec.virtualMachine)
+
+/** The reserved floating IPs that are assigned to a VM. */
+export function reservedIpsOf(state: StateView, vm: string): readonly FloatingIp[] {
+  return byVm(state.table('floatingIp'), vm)
 }

@@ -5,6 +5,7 @@ import { checkLabels, type NetworkSpec, plural, sameData } from '@keelson/shared
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
+import { refuseOccupied } from '../../common/refuse.ts'
 import { finishNetworkDeletion } from './deletion.ts'
 import { checkDependents } from './dependents.ts'
 import { allocateHealthCheckAddresses } from './health-checks.ts'
@@ -116,6 +117,14 @@ export function decideDeleteNetwork(
   const network = requireFound(state.table('network').get(name), 'network', name)
   const draft = createDraft(state, stamp)
   if (network.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+  const reserved = [...state.table('floatingIp').values()].flatMap(({ meta, spec }) =>
+    spec.network === name ? meta.name : [],
+  )
+  if (reserved.length > 0)
+    refuseOccupied(
+      `network "${name}" has ${plural(reserved.length, 'floating IP')}`,
+      `delete them first: ${reserved.sort().slice(0, 20).join(', ')}`,
+    )
   const { addresses, ports, router } = state.plugged.of(name)
   if (router !== '' || (ports.size === 0 && addresses.size > 0))
     throw new KeelsonError(
@@ -224,6 +233,8 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
     )
   const lost = [...addresses].find((one) => isLost(one))
   if (lost !== undefined)
-    refuse(`a router or load balancer uses ${lost}, which would be outside the allocation range`)
+    refuse(
+      `a floating IP, router or load balancer uses ${lost}, which would be outside the allocation range`,
+    )
   refuseOverlaps(state, name, spec, tenant)
 }

@@ -1,5 +1,6 @@
 /** The stored records of networks, routers and load balancers. */
 import {
+  type FloatingIp,
   isWithin,
   type LoadBalancer,
   type Network,
@@ -12,6 +13,7 @@ declare module '../../../state/records.ts' {
   interface RecordTypes {
     readonly network: NetworkRecord
     readonly router: RouterRecord
+    readonly floatingIp: FloatingIp
     readonly loadBalancer: LoadBalancerRecord
     readonly securityGroup: SecurityGroup
   }

@@ -11,8 +11,9 @@ import { type StateView, tunnelAddressOf } from '../../../state/index.ts'
 import type { AssignedResource } from '../../common/assignment.ts'
 import { ownValue } from '../../common/own-value.ts'
 import { desiredLoadBalancers } from './load-balancers.ts'
+import { natMappings } from './nat.ts'
 import type { NetworkRecord, RouterRecord } from './records.ts'
-import { parseCidrRange, parseIpAddress } from './subnets.ts'
+import { parseCidrRange } from './subnets.ts'
 
 /** Ports have lower numbers. */
 const EXIT_PORT = 0xff_ff
@@ -78,11 +79,9 @@ export function routerItem(
   return { kind: 'router', uid: meta.uid, intent: 'Present', spec: wanted }
 }
 
-function exitOf(
-  state: StateView,
-  { joinKey, key, spec, status }: RouterRecord,
-): NatGatewaySpec | undefined {
-  const { exitAddress, exitNode, floatingAddresses } = status
+function exitOf(state: StateView, router: RouterRecord): NatGatewaySpec | undefined {
+  const { joinKey, key, spec, status } = router
+  const { exitAddress, exitNode } = status
   const network = spec.exit && state.table('network').get(spec.exit.network)
   const node = state.nodes.get(exitNode)
   const bridge = network && node && bridgeTo(network.spec, node.meta.labels)
@@ -99,10 +98,7 @@ function exitOf(
     addresses: [`${exitAddress}/${lengthOf(subnet.cidr)}`],
     nextHops: [subnet.gateway],
     snat: !spec.exit.keepSources,
-    floating: floatingAddresses.flatMap(({ address, virtualMachine }) => {
-      const inside = vmAddressIn(state, spec.networks, virtualMachine)
-      return inside === undefined ? [] : { outside: address, inside }
-    }),
+    floating: natMappings(state, router).map(({ inside, outside }) => ({ outside, inside })),
   }
 }
 
@@ -111,19 +107,6 @@ export function externalSubnet({ spec }: Pick<NetworkRecord, 'spec'>) {
   return spec.subnets.find(
     ({ cidr, gateway }) => gateway !== '' && parseCidrRange(cidr)?.family === 4,
   )
-}
-
-/** The first IPv4 address that a VM has in one of the networks. */
-export function vmAddressIn(
-  state: StateView,
-  networks: readonly string[],
-  vm: string,
-): string | undefined {
-  const { interfaces = [] } = state.virtualMachines.get(vm)?.status ?? {}
-  return interfaces
-    .filter(({ network, portKey }) => portKey !== undefined && networks.includes(network))
-    .flatMap(({ ipAddresses }) => ipAddresses)
-    .find((address) => parseIpAddress(address)?.family === 4)
 }
 
 const lengthOf = (cidr: string) => cidr.slice(cidr.indexOf('/') + 1)

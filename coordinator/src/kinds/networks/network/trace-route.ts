@@ -3,8 +3,8 @@ import type { TraceStep } from '@keelson/shared/model'
 import type { Port, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { gatewayFor } from './dependents.ts'
+import { natMappings } from './nat.ts'
 import type { RouterRecord } from './records.ts'
-import { vmAddressIn } from './routing.ts'
 
 /** One end of a trace: the port of a VM, or only an address. */
 export interface TraceEndpoint {
@@ -27,11 +27,9 @@ export function findExternalNetwork(state: StateView, network: string): string |
 export function afterSnat(state: StateView, from: TraceEndpoint): TraceEndpoint {
   const router = routerOf(state, from.network)
   if (!router?.spec.exit) return from
-  const { exit, networks } = router.spec
-  const floating = router.status.floatingAddresses.find(
-    ({ virtualMachine }) => vmAddressIn(state, networks, virtualMachine) === from.address,
-  )
-  const address = floating?.address ?? (exit.keepSources ? from.address : router.status.exitAddress)
+  const { exit } = router.spec
+  const floating = natMappings(state, router).find(({ inside }) => inside === from.address)
+  const address = floating?.outside ?? (exit.keepSources ? from.address : router.status.exitAddress)
   return { network: exit.network, address }
 }
 
@@ -40,11 +38,12 @@ export function afterDnat(
   state: StateView,
   to: TraceEndpoint,
 ): { readonly step: TraceStep; readonly end: TraceEndpoint } | undefined {
-  for (const { meta, spec, status } of state.table('router').values()) {
-    const floating = status.floatingAddresses.find(({ address }) => address === to.address)
-    if (!floating || spec.exit?.network !== to.network) continue
-    const address = vmAddressIn(state, spec.networks, floating.virtualMachine) ?? ''
-    const end = findPort(state, spec.networks, address)
+  for (const router of state.table('router').values()) {
+    const { meta, spec, status } = router
+    if (spec.exit?.network !== to.network) continue
+    const floating = natMappings(state, router).find(({ outside }) => outside === to.address)
+    if (!floating) continue
+    const end = findPort(state, spec.networks, floating.inside)
     const passes = end !== undefined && isOnline(state, status.exitNode)
     const message = `${passes ? 'forwards' : 'cannot forward'} floating IP ${to.address} to ${floating.virtualMachine}`
     return { step: { subject: `router/${meta.name}`, passes, message }, end: end ?? to }

@@ -15,9 +15,10 @@ import { ownValue } from '../../common/own-value.ts'
 import { finishNetworkDeletion } from '../network/deletion.ts'
 import { checkFloatingIps, checkRouterNetworks } from '../network/dependents.ts'
 import { allocateHealthCheckAddresses } from '../network/health-checks.ts'
+import { vmAddressIn } from '../network/nat.ts'
 import { chooseAddress } from '../network/port-allocation.ts'
 import { mayUseNetwork, type NetworkRecord, type RouterRecord } from '../network/records.ts'
-import { externalSubnet, vmAddressIn } from '../network/routing.ts'
+import { externalSubnet } from '../network/routing.ts'
 import { allocateTunnelKeys, nextPortKey } from '../network/tunnel-keys.ts'
 import { chooseGatewayNode } from './gateway.ts'
 import { connectPeers } from './peers.ts'
@@ -186,6 +187,8 @@ function openExit(
   const fixed = exit.floatingAddresses.map(({ address, virtualMachine }) => {
     if (vmAddressIn(state, networks, virtualMachine) === undefined)
       forbid(`VM "${virtualMachine}" has no IPv4 address in a network of the router`)
+    const reserved = state.plugged.of(exit.network).floatingIps.get(virtualMachine)
+    if (reserved) forbid(`VM "${virtualMachine}" already has the reserved floating IP ${reserved}`)
     const earlier = had?.floatingAddresses.find((one) => one.virtualMachine === virtualMachine)
     const wish = address || earlier?.address
     return { virtualMachine, address: wish && choose(wish) }

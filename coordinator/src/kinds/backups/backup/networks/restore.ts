@@ -7,6 +7,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabels,
   checkScopedName,
+  type FloatingIpSpec,
   type NetworkSpec,
   type RouterSpec,
 } from '@keelson/shared/model'
@@ -16,6 +17,11 @@ import type { CommandOf, Decision, Stamp } from '../../../common/command.ts'
 import { derivedUid, includeDecision } from '../../../common/compose.ts'
 import { newMeta } from '../../../common/lookup.ts'
 import { refusePrecondition } from '../../../common/refuse.ts'
+import {
+  decideCreateFloatingIp,
+  decideUpdateFloatingIp,
+} from '../../../networks/floating-ip/floating-ip.ts'
+import { admitFloatingIpSpec } from '../../../networks/floating-ip/resource.ts'
 import { decideCreateBalancer } from '../../../networks/load-balancer/balancer.ts'
 import { admitLoadBalancerSpec } from '../../../networks/load-balancer/resource.ts'
 import { admitNetworkSpec } from '../../../networks/network/admit.ts'
@@ -88,6 +94,8 @@ export function restoreRouting(
     if (floating && replacement)
       restoreFloatingIp(context, router.name, replacement, floating.address)
   }
+  if (replacement)
+    for (const ip of vm.floatingIps ?? []) restoreReservedIp(context, ip, replacement, isRecovery)
   for (const balancer of isRecovery ? vm.loadBalancers : []) {
     if (draft.get('loadBalancer', balancer.name)) continue
     attempt(context, `load balancer "${balancer.name}"`, (state) =>
@@ -139,12 +147,13 @@ function attempt(
   { command, draft, notes }: RestoreContext,
   subject: string,
   decide: (state: StateView) => Decision,
+  verb = 'creates',
 ): void {
   try {
     if (draft.decision({ name: '' }).writes.length > MAX_WRITES)
       refusePrecondition('the restore creates too many objects')
     includeDecision(draft, decide)
-    notes.add(`creates ${subject}`)
+    notes.add(`${verb} ${subject}`)
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
     // The cause can name the objects of other tenants.
@@ -200,4 +209,32 @@ function restoreFloatingIp(
       expectedResourceVersion: 0,
     })
   })
+}
+
+/** Never takes an address from another VM, and reserves a released one only in a recovery. */
+function restoreReservedIp(
+  context: RestoreContext,
+  saved: SavedObject<FloatingIpSpec>,
+  virtualMachine: string,
+  isRecovery: boolean,
+): void {
+  const assign = (state: StateView): Decision => {
+    const existing = state.table('floatingIp').get(saved.name)
+    if (!existing && isRecovery)
+      return decideCreateFloatingIp(state, {
+        type: 'CreateFloatingIp',
+        ...creationOf(context, 'floating-ip', saved),
+        spec: admitFloatingIpSpec({ ...saved.spec, virtualMachine }),
+      })
+    if (existing?.status.address !== saved.spec.address) refusePrecondition('it was released')
+    if (existing.spec.virtualMachine !== '') refusePrecondition('it is assigned to another VM')
+    return decideUpdateFloatingIp(state, {
+      type: 'UpdateFloatingIp',
+      stamp: context.draft.stamp,
+      name: saved.name,
+      spec: { ...existing.spec, virtualMachine },
+      expectedResourceVersion: 0,
+    })
+  }
+  attempt(context, `floating IP ${saved.spec.address}`, assign, 'assigns')
 }

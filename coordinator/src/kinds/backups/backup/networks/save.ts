@@ -3,6 +3,7 @@
  * `../source.ts`.
  */
 import type {
+  FloatingIpSpec,
   LoadBalancerSpec,
   NetworkSpec,
   ObjectMeta,
@@ -15,6 +16,7 @@ import type {
 import { parseSelector } from '@keelson/shared/model'
 import type { StateView, VmRecord } from '../../../../state/index.ts'
 import type { Labels } from '../../../common/command.ts'
+import { reservedIpsOf } from '../../../networks/network/floating-ips.ts'
 
 /** An object as a manifest for `apply` would describe it. Names are IDs. */
 export interface SavedObject<Spec> {
@@ -34,6 +36,8 @@ export interface SavedVm extends SavedObject<VirtualMachineSpec> {
   readonly routers: readonly SavedObject<RouterSpec>[]
   readonly securityGroups: readonly SavedObject<SecurityGroupSpec>[]
   readonly loadBalancers: readonly SavedObject<LoadBalancerSpec>[]
+  /** Its reserved floating IPs; absent for none. */
+  readonly floatingIps?: readonly SavedObject<FloatingIpSpec>[]
 }
 
 /** The part of a record that a restore needs. */
@@ -58,8 +62,12 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
   const selectsVm = ({ meta, spec }: { meta: ObjectMeta; spec: { machineSelector: string } }) =>
     meta.tenant === vm.meta.tenant && parseSelector(spec.machineSelector)(vm.meta.labels)
   const groups = [...state.table('securityGroup').values()].filter(selectsVm)
+  const floatingIps = reservedIpsOf(state, vm.meta.name).map(({ meta, spec, status }) =>
+    toSavedObject({ meta, spec: { ...spec, address: status.address } }),
+  )
   return {
     ...toSavedObject(vm),
+    ...(floatingIps.length > 0 && { floatingIps }),
     ...(vm.hardwareVersion && { hardwareVersion: vm.hardwareVersion }),
     addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({
       macAddress,
@@ -94,5 +102,5 @@ function withReferencedGroups(state: StateView, groups: readonly SecurityGroup[]
 /** The VM without its interfaces, and without the network resources that were saved for them. */
 export function withoutNetworking(vm: SavedVm): SavedVm {
   const spec = { ...vm.spec, interfaces: [] }
-  return { ...vm, spec, routers: [], securityGroups: [], loadBalancers: [] }
+  return { ...vm, spec, routers: [], securityGroups: [], loadBalancers: [], floatingIps: [] }
 }

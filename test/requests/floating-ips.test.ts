@@ -1,0 +1,112 @@
+/** Reserved floating IPs, checked in the NAT rules that gateway nodes receive. */
+import { decodeItem } from '@keelson/shared/node-items'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
+import { EXTERNAL, network, nic, vm } from './examples.ts'
+
+const ADDRESS = '192.0.2.9'
+const OUT = network('out', '192.0.2', { ...EXTERNAL, sharedWithChildren: true })
+const EDGE = { name: 'edge', spec: { networks: ['lan'], exit: { network: 'out' } } }
+const DISKS = [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20 } } }]
+
+let cluster: BackupCluster
+const shop = (method: string, request: object): Promise<object> =>
+  cluster.call(method, request, 'shop')
+const ip = (name: string, spec: object = {}): object => ({
+  name,
+  spec: { network: 'out', ...spec },
+})
+const edgeWith = (...floatingAddresses: object[]): object => ({
+  ...EDGE,
+  spec: { ...EDGE.spec, exit: { network: 'out', floatingAddresses } },
+})
+
+async function natRules({ agents, wait }: BackupCluster = cluster): Promise<string[]> {
+  await wait(2)
+  return agents.flatMap(({ desired, node }) =>
+    (desired()?.items ?? [])
+      .filter(({ intent, kind }) => kind === 'router' && intent === 'Present')
+      .map(({ spec }) => decodeItem('router', 'spec', spec).exit)
+      .flatMap((exit) => (exit?.node === node ? exit.floating : []))
+      .map(({ inside, outside }) => `${outside}=${inside}`),
+  )
+}
+
+beforeAll(async () => {
+  cluster = await startBackupCluster()
+  await cluster.call('CreateNetwork', OUT)
+  await cluster.call('CreateTenant', { name: 'shop', spec: { quota: { outsideAddresses: 3 } } })
+  await shop('CreateNetwork', network('lan', '10.1.0'))
+  await shop('CreateVirtualMachine', vm('web', { ...nic('lan', '10.1.0.2'), disks: DISKS }))
+  await shop('CreateVirtualMachine', vm('db', nic('lan', '10.1.0.3')))
+})
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+it('holds an address and its network without a VM or router', async () => {
+  const { call } = cluster
+  await shop('CreateFloatingIp', ip('www', { address: ADDRESS }))
+  await expect(call('CreateFloatingIp', ip('other', { address: ADDRESS }))).rejects.toThrow('taken')
+  await expect(call('CreateVirtualMachine', vm('other', nic('out', ADDRESS)))).rejects.toThrow(
+    'taken',
+  )
+  await expect(call('DeleteNetwork', { name: 'out' })).rejects.toThrow('has 1 floating IP')
+  await expect(call('UpdateNetwork', network('out', '192.0.2', EXTERNAL))).rejects.toThrow(
+    'must stay shared',
+  )
+})
+
+it('forwards once a router exists, and follows a new assignment', async () => {
+  expect(await shop('UpdateFloatingIp', ip('www', { virtualMachine: 'db' }))).toMatchObject({
+    floatingIp: { status: { address: ADDRESS, message: expect.stringContaining('no router') } },
+  })
+  await shop('CreateRouter', EDGE)
+  expect(await natRules()).toEqual([`${ADDRESS}=10.1.0.3`])
+  await shop('UpdateFloatingIp', ip('www', { virtualMachine: 'web' }))
+  expect(await natRules()).toEqual([`${ADDRESS}=10.1.0.2`])
+})
+
+it.each([
+  ['CreateFloatingIp', 'already has the floating IP', ip('new', { virtualMachine: 'web' })],
+  ['CreateFloatingIp', 'is an overlay network', ip('new', { network: 'lan' })],
+  ['CreateFloatingIp', 'is not an IPv4 address', ip('new', { address: 'fd00::1' })],
+  ['UpdateFloatingIp', 'are immutable', ip('www', { address: '192.0.2.10' })],
+  ['UpdateRouter', 'already has the reserved', edgeWith({ virtualMachine: 'web' })],
+])('%s is refused: %s', (method, reason, request) =>
+  expect(shop(method, request)).rejects.toThrow(reason),
+)
+
+it("is not assigned to another owner's VM", () =>
+  expect(
+    cluster.call('CreateFloatingIp', ip('new', { virtualMachine: 'shop/db' })),
+  ).rejects.toThrow('different owners'))
+
+it("takes over a router's entry, even at the quota", async () => {
+  const entry = { virtualMachine: 'db', address: '192.0.2.20' }
+  await shop('UpdateRouter', edgeWith(entry))
+  const before = await natRules()
+  await expect(shop('CreateFloatingIp', ip('new'))).rejects.toMatchObject({ reason: 'over-quota' })
+  await shop('CreateFloatingIp', ip('db', entry))
+  expect((await natRules()).sort()).toEqual(before.sort())
+  await shop('DeleteFloatingIp', { name: 'db' })
+  expect(await natRules()).toEqual([`${ADDRESS}=10.1.0.2`])
+})
+
+it('outlives its VM, skips a namesake, and returns to the restored VM', async () => {
+  const { run, store } = cluster
+  await run('CreateBackup', { name: 'monday', virtualMachine: 'web' }, 'shop')
+  await run('DeleteVirtualMachine', { name: 'web' }, 'shop')
+  await shop('CreateVirtualMachine', vm('web', nic('lan')))
+  expect(await natRules()).toEqual([])
+  await run('DeleteVirtualMachine', { name: 'web' }, 'shop')
+  await run('RestoreBackup', { backup: 'monday' }, 'shop')
+  expect(await natRules()).toEqual([`${ADDRESS}=10.1.0.2`])
+
+  await using recovered = await startBackupCluster(store, 2)
+  await recovered.call('CreateNetwork', OUT)
+  await recovered.wait(5)
+  await recovered.run('RestoreBackup', { backup: 'shop/monday' })
+  expect(await recovered.call('GetFloatingIp', { name: 'shop/www' })).toMatchObject({
+    floatingIp: { status: { address: ADDRESS, internalAddress: '10.1.0.2' } },
+  })
+  expect(cluster.problems).toEqual([])
+})
