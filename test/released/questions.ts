@@ -292,6 +292,8 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   CreateTenant: { name: 'bank', spec: { quota: {} }, dryRun },
   UpdateTenant: { name: 'shop', setLabels: { a: 'b' }, dryRun },
   DeleteTenant: { name: 'shop-test', dryRun },
+  SuspendTenant: { name: 'shop', reason: 'unpaid', dryRun },
+  ResumeTenant: { name: 'shop', dryRun },
   GrantQuota: { tenant: 'shop', enforced: {}, used: {} },
   ListTenantUsage: {},
 

@@ -11,6 +11,7 @@ import {
   type HardwareSection,
   type ObservedItem,
   type ObservedState,
+  type PortReading,
   withDelta,
 } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
@@ -44,6 +45,7 @@ export interface TestAgent {
   losePeer(peer: string): void
   /** Reports this status for its items of a kind from now on. */
   setStatus(kind: string, status: ObservedItem['status']): void
+  reportPorts(ports: readonly PortReading[]): Promise<void>
   /** Sends a report if there is news, or else a heartbeat; returns whether there was news. */
   report(): Promise<boolean>
 }
@@ -158,6 +160,7 @@ export function createTestAgent(
         cpuCount: 64,
         memoryBytes: 2 ** 37,
         takesDeltas: true,
+        opensConsoles: true,
         ...(capabilities.includes('transfer') && { transferAddress: '198.18.0.1' }),
       })
       await session.receive({ type: 'hello', hello })
@@ -181,6 +184,12 @@ export function createTestAgent(
     setStatus(kind, status) {
       statuses.set(kind, status)
       hasNews = true
+    },
+    async reportPorts(ports) {
+      const empty = { numa: [], links: [], gaps: [], disks: [], memoryModules: [] }
+      const readings = { ...empty, node, collectedAt: 0, ports: { collectedAt: 0, ports } }
+      const ledgerGeneration = desired?.generation ?? 0
+      await link?.session.receive({ type: 'heartbeat', ledgerGeneration, readings })
     },
     async report() {
       if (!link) return false

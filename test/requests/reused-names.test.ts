@@ -64,6 +64,7 @@ const NOT_CREATED: Partial<Record<RecordKind, string>> = {
   securityAudit: 'history',
   securityAuditExpiry: 'history',
   settings: 'names no object',
+  trafficCounters: BY_UID,
   volumeExport: BY_UID,
   wireguard: BY_UID,
 }

@@ -1,14 +1,27 @@
 /** The gRPC handlers of TenantService. */
-import type { TenantServiceService } from '@keelson/shared/api'
-import { int64, required, tenantResourcesCodec, tenantSpecCodec } from '@keelson/shared/codec'
+import type {
+  DeleteTenantRequest,
+  DeleteTenantResponse,
+  TenantServiceService,
+} from '@keelson/shared/api'
+import {
+  int64,
+  required,
+  tenantDeletionPlanCodec,
+  tenantResourcesCodec,
+  tenantSpecCodec,
+} from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import {
   admitNamed,
   admitOwner,
   admitTenantSpec,
   checkTenantName,
+  planTenantDeletion,
+  refuseField,
   tenants,
+  vmsOfOtherEngines,
 } from '../kinds/index.ts'
 import { authorizeMutation } from './mutation.ts'
 import { presentCommitted, resourceHandlers } from './resource.ts'
@@ -57,11 +70,29 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
       return { tenant: presentCommitted(term, tenants, name, committed) }
     },
 
-    async deleteTenant({ dryRun, force, name }, context) {
+    async suspendTenant({ dryRun, name, reason, stopVms }, context) {
       const { submit, term } = authorizeMutation(current, context)
+      const committed = await submit('SuspendTenant', { name, reason, stopVms, dryRun })
+      return {
+        tenant: presentCommitted(term, tenants, name, committed),
+        unaffectedVms: stopVms ? vmsOfOtherEngines(term.pipeline.state, name) : [],
+      }
+    },
+
+    async resumeTenant({ dryRun, name }, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      const committed = await submit('ResumeTenant', { name, dryRun })
+      return { tenant: presentCommitted(term, tenants, name, committed) }
+    },
+
+    async deleteTenant(request, context) {
+      if (request.cascade) return deleteTenantTree(current, request, context)
+      const { submit, term } = authorizeMutation(current, context)
+      const { deleteBackups, dryRun, force, name } = request
+      if (deleteBackups) refuseField('delete_backups', 'needs cascade')
       const before = presentCommitted(term, tenants, name, { record: () => undefined })
       await submit('DeleteTenant', { name, dryRun, force })
-      return { tenant: before }
+      return { tenant: before, operation: '' }
     },
 
     async grantQuota({ enforced, tenant, used }, context) {
@@ -75,5 +106,24 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
     },
 
     ...tenantUsageHandlers(current),
+  }
+}
+
+async function deleteTenantTree(
+  current: CurrentTerm,
+  { deleteBackups = false, dryRun, force, name }: DeleteTenantRequest,
+  context: CallContext,
+): Promise<DeleteTenantResponse> {
+  const { submit, term } = authorizeMutation(current, context)
+  const { identity } = context
+  // Other callers may delete an empty tenant, but not everything that a tenant can own.
+  if (identity.kind !== 'user' || identity.role !== 'admin' || identity.tenant !== undefined)
+    throw new KeelsonError('PERMISSION_DENIED', 'cascade: needs a cluster administrator')
+  const plan = planTenantDeletion(term.pipeline.state, name, deleteBackups)
+  const committed = await submit('DeleteTenantTree', { name, deleteBackups, force, dryRun })
+  return {
+    tenant: presentCommitted(term, tenants, name, committed),
+    operation: dryRun ? '' : committed.outcome.operation!,
+    deletionPlan: tenantDeletionPlanCodec.write(plan),
   }
 }

@@ -22,6 +22,7 @@
  *   wireguard       nodes, tunnels     the rollout of encryption in transit
  *   tenants         volumes, VMs       tenants that are referenced but have no record
  *   tenant-usage    tenants            daily usage
+ *   tenant-traffic  port counters      daily usage (traffic), counted values
  *   history         events, operations removes the oldest, also idempotency keys and former names
  *   record-forms    coordinators       the schema version, once all support a newer one
  *   readings        nodes, pools, volumes, VMs   metrics files, nothing in the store
@@ -54,7 +55,12 @@ import { releaseVms } from './recovery.ts'
 import { createResyncController, type ResyncController } from './resyncs.ts'
 import { advanceSchedules } from './schedules.ts'
 import { createSchemaUpgradeController, type SchemaUpgradeDeps } from './schema-upgrade.ts'
-import { createMissingTenants, hasMissingTenant, recordTenantUsage } from './tenants.ts'
+import {
+  createMissingTenants,
+  hasMissingTenant,
+  recordTenantTraffic,
+  recordTenantUsage,
+} from './tenants.ts'
 import { createThrottle } from './throttle.ts'
 import { advanceEncryption } from './transit-encryption.ts'
 import { refreshVmSnapshots } from './vm-snapshots.ts'
@@ -208,6 +214,7 @@ export function startControllers(options: ControllerOptions): Controllers {
       TENANT_USAGE_PERIOD_MS,
       (parts) => (signal) => recordTenantUsage(parts, signal),
     ),
+    start('tenant-traffic', 30_000, (parts) => (signal) => recordTenantTraffic(parts, signal)),
     start('history', 10_000, (parts) => (signal) => pruneHistory(parts, signal)),
     start('record-forms', RECORD_FORMS_PERIOD_MS, createSchemaUpgradeController),
     start('readings', METRICS_PERIOD_MS, (parts) => () => recordMetricsHistory(parts)),

@@ -1,6 +1,13 @@
 /** Controllers that create missing tenant records and record tenant usage. */
-import type { ObjectMeta } from '@keelson/shared/model'
-import { type Admission, countedTenants, missingTenants } from '../kinds/index.ts'
+import type { ObjectMeta, PortReading } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import {
+  type Admission,
+  countedTenants,
+  dueTrafficSamples,
+  missingTenants,
+  type NodePresence,
+} from '../kinds/index.ts'
 import { type RecordKind, type StateView, storedSchemaVersions } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
@@ -49,5 +56,24 @@ export async function recordTenantUsage(deps: TenantDeps, signal: AbortSignal): 
     signal,
     subjectOf: (name) => `tenant/${name}`,
     commandOf: (tenants) => admission.plain('RecordTenantUsage', ACTOR, { tenants }),
+  })
+}
+
+interface TrafficDeps extends TenantDeps {
+  readonly clock: Clock
+  readonly presence: (node: string) => NodePresence | undefined
+}
+
+/** Counts the traffic that nodes have reported since the last time. */
+export async function recordTenantTraffic(deps: TrafficDeps, signal: AbortSignal): Promise<void> {
+  const { admission, clock, pipeline, presence } = deps
+  if (!isStorable(pipeline, 'trafficCounters')) return
+  const portsOn = (node: string): readonly PortReading[] =>
+    presence(node)?.readings?.ports?.ports ?? []
+  await submitInBatches(deps, dueTrafficSamples(pipeline.state, portsOn, clock.now()), {
+    size: TENANTS_PER_COMMAND,
+    signal,
+    subjectOf: ({ source }) => (source ? `tenant/${source.meta.tenant}` : 'cluster/info'),
+    commandOf: (samples) => admission.plain('RecordTraffic', ACTOR, { samples }),
   })
 }

@@ -9,8 +9,10 @@ import { decideAdvanceSchedule } from './backups/schedule/index.ts'
 import { refuseAllocations } from './cluster/recovery/allocations.ts'
 import { enforceIsolation } from './cluster/tenant/isolation.ts'
 import { enforceQuotas } from './cluster/tenant/quota.ts'
+import { enforceTenantState } from './cluster/tenant/suspension.ts'
 import { withUsageCounted } from './cluster/tenant/usage.ts'
 import type { Command, CommandOf, Decision } from './common/command.ts'
+import { refuseStillDeleting } from './common/lookup.ts'
 import { enforceProtection } from './common/protection.ts'
 import { withFormerNames } from './former-names.ts'
 import type { Decisions } from './kind.ts'
@@ -18,7 +20,7 @@ import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
 import { decideCleanUpLostNode, decideDeleteEmptyNode } from './node-removal.ts'
 import { decideRecordObserved } from './observed.ts'
-import { withOwners } from './ownership.ts'
+import { objectsBlockingDeletion, withOwners } from './ownership.ts'
 import { decideSetDeletionProtection } from './protect.ts'
 import { KINDS } from './registry.ts'
 import { enforcePreconditions, withIdempotencyKey } from './request-conditions.ts'
@@ -31,7 +33,11 @@ const EVERY = {
   AdvanceSchedule: (state: StateView, command: CommandOf<'AdvanceSchedule'>): Decision =>
     decideAdvanceSchedule(state, command, decideChecked),
   DeleteNode: decideDeleteEmptyNode,
-  DeleteTenant: decideRemoveTenant,
+  DeleteTenant(state: StateView, command: CommandOf<'DeleteTenant'>): Decision {
+    const { name } = command
+    if (state.table('tenant').get(name)?.deletion) refuseStillDeleting('tenant', name)
+    return decideRemoveTenant(state, command, objectsBlockingDeletion(state, name))
+  },
   ExpireRecords: decideExpireRecords,
   ForgetNode: decideCleanUpLostNode,
   RecordObserved: decideRecordObserved,
@@ -79,6 +85,7 @@ function decideChecked(state: StateView, command: Command, hasQuota: boolean): D
   protectRestores(state, command, decision.writes)
   enforceUniqueNames(state, decision.writes)
   enforceIsolation(state, decision.writes)
+  enforceTenantState(state, decision.writes)
   if (hasQuota) enforceQuotas(state, decision.writes)
   enforceLimits(state, decision.writes)
   refuseAllocations(state, decision.writes)

@@ -18,6 +18,7 @@ import { recovery, withRecovery } from './cluster/recovery/index.ts'
 import { setting } from './cluster/setting/index.ts'
 import { shutdown } from './cluster/shutdown/index.ts'
 import { tenant } from './cluster/tenant/index.ts'
+import { registerOwnedKinds, tenantDeletion } from './cluster/tenant-deletion/index.ts'
 import { bridge } from './networks/bridge/index.ts'
 import { floatingIp } from './networks/floating-ip/index.ts'
 import { loadBalancer } from './networks/load-balancer/index.ts'
@@ -75,6 +76,9 @@ export const KINDS = [
   notificationTarget,
   transitEncryption,
   tenant,
+  tenantDeletion,
   app,
   recovery,
 ] as const
+
+registerOwnedKinds(KINDS)

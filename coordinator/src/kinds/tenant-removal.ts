@@ -24,18 +24,19 @@ import type { CommandOf, Decision } from './common/command.ts'
 import { includeDecision } from './common/compose.ts'
 import { refuseOccupied } from './common/refuse.ts'
 import { isUnconstrained } from './common/rules.ts'
-import { objectsBlockingDeletion } from './ownership.ts'
 
 /** Leaves space in the transaction for the tenant's own records and events. */
 const MAX_REFERENCES = MAXIMUM_WRITES - 10
 
-/** Deletes a tenant that owns nothing. An event lists the references that were removed. */
-export function decideRemoveTenant(state: StateView, command: CommandOf<'DeleteTenant'>): Decision {
+/** Deletes a tenant if `owned` is empty. An event lists the references that were removed. */
+export function decideRemoveTenant(
+  state: StateView,
+  command: CommandOf<'DeleteTenant'>,
+  owned: readonly string[],
+): Decision {
   const { force, name, stamp } = command
   const draft = createDraft(state, stamp)
-  includeDecision(draft, () =>
-    decideDeleteTenant(state, command, objectsBlockingDeletion(state, name)),
-  )
+  includeDecision(draft, () => decideDeleteTenant(state, command, owned))
   recordDeletion(draft, name)
   const references = [groupMappings, policy, schedules, peerings, affinities].flatMap((find) =>
     find(state, name),

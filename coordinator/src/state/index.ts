@@ -36,4 +36,5 @@ export {
   unusedNamespaceGrant,
 } from './tenant-index.ts'
 export * from './tenant-restrictions.ts'
+export * from './tenant-suspension.ts'
 export * from './vm-engine.ts'

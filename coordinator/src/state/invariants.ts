@@ -108,6 +108,7 @@ function subjectExists(state: StateView, { kind, meta, subject: about }: Operati
   // The wipe of a deleted node fails on its next pass.
   if (kind === 'DiskWipe') return true
   if (about.startsWith('vm/')) return state.virtualMachines.has(name)
+  if (about.startsWith('tenant/')) return state.table('tenant').has(name)
   if (about.startsWith('backup/')) return state.table('dataBackup').has(name)
   if (kind === 'BackupRestore') return state.table('dataBackupRestore').has(meta.name)
   return (about.startsWith('snapshot/') ? state.snapshots : state.volumes).has(name)

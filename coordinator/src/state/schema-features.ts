@@ -83,4 +83,9 @@ export const NEW_IN_SCHEMA_20: NewFeatures = {
 }
 
 /** Features that need schema version 21. */
-export const NEW_IN_SCHEMA_21: NewFeatures = {}
+export const NEW_IN_SCHEMA_21: NewFeatures = {
+  tenant({ deletion, status }) {
+    if (deletion) return 'cascading deletion of a tenant'
+    return status.suspension && 'suspended tenant'
+  },
+}

@@ -218,6 +218,7 @@ const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, [
   'notificationQueue',
   'notificationSecret',
   'notificationTarget',
+  'trafficCounters',
 ])
 
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */

@@ -41,6 +41,7 @@ export type Reason =
   | 'ambiguous'
   | 'deleting'
   | 'protected'
+  | 'suspended'
   | 'compacted'
   | 'port-taken'
   | 'locked'

@@ -1252,9 +1252,19 @@ export const updateTenant: Method<{ readonly name?: string; readonly spec?: obje
   answer: () => UpdateTenantResponseShape,
 }
 
-export const deleteTenant: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly force?: boolean; readonly expectedUid?: string }, DeleteTenantResponse> = {
+export const deleteTenant: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly force?: boolean; readonly expectedUid?: string; readonly cascade?: boolean; readonly deleteBackups?: boolean }, DeleteTenantResponse> = {
   path: '/keelson.v1.TenantService/DeleteTenant',
   answer: () => DeleteTenantResponseShape,
+}
+
+export const suspendTenant: Method<{ readonly name?: string; readonly reason?: string; readonly stopVms?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string }, SuspendTenantResponse> = {
+  path: '/keelson.v1.TenantService/SuspendTenant',
+  answer: () => SuspendTenantResponseShape,
+}
+
+export const resumeTenant: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, ResumeTenantResponse> = {
+  path: '/keelson.v1.TenantService/ResumeTenant',
+  answer: () => ResumeTenantResponseShape,
 }
 
 export const grantQuota: Method<{ readonly tenant?: string; readonly enforced?: object; readonly used?: object }, GrantQuotaResponse> = {
@@ -2542,6 +2552,17 @@ export interface UpdateTenantResponse {
 }
 
 export interface DeleteTenantResponse {
+  readonly tenant?: model.Tenant
+  readonly operation: string
+  readonly deletionPlan?: model.TenantDeletionPlan
+}
+
+export interface SuspendTenantResponse {
+  readonly tenant?: model.Tenant
+  readonly unaffectedVms: readonly string[]
+}
+
+export interface ResumeTenantResponse {
   readonly tenant?: model.Tenant
 }
 
@@ -5953,6 +5974,7 @@ const TenantStatusShape: Shape = {
   childCount: 0,
   kubernetesGrant: { maybe: () => KubernetesGrantShape },
   heldBack: { maybe: () => HeldBackShape },
+  suspension: { maybe: () => TenantSuspensionShape },
 }
 
 const KubernetesGrantShape: Shape = {
@@ -5963,6 +5985,13 @@ const KubernetesGrantShape: Shape = {
 const HeldBackShape: Shape = {
   amounts: () => TenantResourcesShape,
   until: TIME,
+}
+
+const TenantSuspensionShape: Shape = {
+  tenant: '',
+  since: TIME,
+  reason: '',
+  stopVms: false,
 }
 
 const ListTenantsResponseShape: Shape = {
@@ -5988,6 +6017,23 @@ const UpdateTenantResponseShape: Shape = {
 
 const DeleteTenantResponseShape: Shape = {
   tenant: { maybe: () => TenantShape },
+  operation: '',
+  deletionPlan: { maybe: () => TenantDeletionPlanShape },
+}
+
+const TenantDeletionPlanShape: Shape = {
+  resources: [''],
+  resourceCount: 0,
+  keptBackupCount: 0,
+}
+
+const SuspendTenantResponseShape: Shape = {
+  tenant: { maybe: () => TenantShape },
+  unaffectedVms: [''],
+}
+
+const ResumeTenantResponseShape: Shape = {
+  tenant: { maybe: () => TenantShape },
 }
 
 const GrantQuotaResponseShape: Shape = {
@@ -6007,6 +6053,12 @@ const TenantUsageShape: Shape = {
   storageGibHours: { mapOf: 0 },
   snapshotGibHours: 0,
   deviceHours: { mapOf: 0 },
+  externalAddressHours: { maybe: 0 },
+  backupGibHours: { maybe: 0 },
+  sentBytes: { maybe: 0 },
+  receivedBytes: { maybe: 0 },
+  externalSentBytes: { maybe: 0 },
+  externalReceivedBytes: { maybe: 0 },
 }
 
 const CreateVmSnapshotResponseShape: Shape = {

@@ -29,6 +29,7 @@ export const OPERATION_KINDS = Object.keys({
   VirtualMachineClone: 0,
   VolumeExport: 0,
   DiskWipe: 0,
+  TenantDelete: 0,
 } satisfies Record<OperationKind, 0>) as readonly OperationKind[]
 
 /** Name of what an operation is about. */

@@ -13,11 +13,13 @@ const SOCKET = '/run/openvswitch/db.sock'
 const PERIOD_MS = 60_000
 /** Keelson's port IDs consist of a VM's UID and an interface name. */
 const PORT_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}-./
+/** OVN connects a NAT gateway with two patch ports. This one is on the external bridge. */
+const GATEWAY_PATCH = /^patch-([^/]+)\/exit\/street\/wire-to-/
 const QUESTION = {
   op: 'select',
   table: 'Interface',
   where: [],
-  columns: ['external_ids', 'statistics'],
+  columns: ['name', 'external_ids', 'statistics'],
 }
 
 /** Port counters of the node below the reader's root; empty without Open vSwitch. */
@@ -33,7 +35,8 @@ export function createPortCounters(reader: SysReader, clock: Clock): PortCounter
         problem = undefined
         if (!reader.exists(SOCKET)) return
         try {
-          const ports = readPorts(await askSwitch(reader.hostPath(SOCKET), clock))
+          const rows = await askSwitch(reader.hostPath(SOCKET), clock)
+          const ports = [...readPorts(rows), ...readGateways(rows)]
           fresh = { collectedAt: clock.now(), ports }
         } catch (error) {
           problem = KeelsonError.from(error).message
@@ -73,7 +76,14 @@ function readPorts(rows: readonly OvsRow[]): readonly PortReading[] {
     .sort((a, b) => byName(a.id, b.id))
 }
 
-/** Traffic that the switch receives is traffic that the VM sends. */
+function readGateways(rows: readonly OvsRow[]): readonly PortReading[] {
+  return rows.flatMap((row) => {
+    const router = GATEWAY_PATCH.exec(String(row.name))?.[1]
+    return router ? countersOf(`${router}/gateway`, decodeStringMap(row.statistics)) : []
+  })
+}
+
+/** Traffic that the switch receives is traffic that the VM or gateway sends. */
 function countersOf(id: string, statistics: ReadonlyMap<string, unknown>): PortReading {
   const count = (name: string) => Math.max(0, Number(statistics.get(name) ?? 0))
   return {

@@ -1,7 +1,10 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { DesiredItem } from '@keelson/shared/model'
+import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { createSysReader } from '../../hardware/sysfs/reader.ts'
+import { createPortCounters } from './port-counters.ts'
 import {
   connectBridges,
   createTenant,
@@ -92,6 +95,35 @@ describe('routers of two tenants on three hosts', () => {
       return outside!.run('ip', 'route', 'get', '192.0.2.11')
     }
     await expect.poll(largestPacket).toContain('mtu 1442')
+  })
+
+  it('count external traffic at the gateway, and no internal traffic', async () => {
+    const reader = {
+      ...createSysReader('/'),
+      exists: () => true,
+      hostPath: () => h1!.vswitch.socket,
+    }
+    const counters = createPortCounters(reader, systemClock)
+    const flood = (from: Guest, to: string, kilobytes: number): Promise<string> =>
+      from.run(
+        'bash',
+        '-c',
+        `for i in {1..${kilobytes}}; do printf %1000s >/dev/udp/${to}/9; sleep 0.01; done`,
+      )
+    await flood(first!, '10.2.0.13', 100)
+    await flood(second!, '192.0.2.1', 200)
+    await flood(outside!, '192.0.2.11', 100)
+    const hundredsOfKilobytes = async (): Promise<unknown> => {
+      await counters.probe.ask()
+      return counters
+        .take()
+        ?.ports.map(({ id, receivedBytes, sentBytes }) => [
+          id,
+          Math.round(sentBytes / 1e5),
+          Math.round(receivedBytes / 1e5),
+        ])
+    }
+    await expect.poll(hundredsOfKilobytes, { interval: 500 }).toEqual([['router-71/gateway', 2, 1]])
   })
 
   it('forget the MAC address of an upstream router that was replaced silently', async () => {

@@ -4,21 +4,25 @@ import type { TenantResources } from '@keelson/shared/api'
 import { parseSize } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { count, size } from '../../output/index.ts'
-import { decimal, repeated, sizeBytes, valueFlag, wholeNumber } from '../../verb/index.ts'
+import { decimal, type Flag, repeated, valueFlag, wholeNumber } from '../../verb/index.ts'
 import { parseBandwidthLimit } from '../workload-flags/index.ts'
+
+/** Unlike the size of a volume, a quota may be 0. */
+const sizeQuota = (summary: string): Flag<bigint | undefined> =>
+  valueFlag('size', summary, (text) => BigInt(parseSize(text)))
 
 /** What a tenant may use; what is left out stays, or has no bound. */
 export const amountFlags = {
   cpu: decimal('count', 'vCPU quota for running VMs and pods', [0, 10_000_000]),
-  memory: sizeBytes('memory quota for running VMs and pods'),
-  storage: sizeBytes('quota for the total size of volumes and images'),
+  memory: sizeQuota('memory quota for running VMs and pods'),
+  storage: sizeQuota('quota for the total size of volumes and images'),
   classStorage: repeated(
     'class=size',
     'storage quota for one storage class; may be repeated',
     (text) => pairOf(text, 'gold=100GiB', (amount) => BigInt(parseSize(amount))),
   ),
-  snapshots: sizeBytes('quota for the total size of snapshots'),
-  backups: sizeBytes('quota for the data of backups, before compression'),
+  snapshots: sizeQuota('quota for the total size of snapshots'),
+  backups: sizeQuota('quota for the data of backups, before compression'),
   machines: wholeNumber('count', 'maximum number of VMs', [0, 1_000_000]),
   networks: wholeNumber('count', 'networks', [0, 1_000_000]),
   outsideAddresses: wholeNumber(

@@ -1,31 +1,38 @@
 /** `keelson tenant`: manage tenants, their quotas and usage. */
-import { defineNoun } from '../../noun/index.ts'
+import { defineNoun, deleteVerb } from '../../noun/index.ts'
+import type { Resource } from '../../resource/index.ts'
 import { text, toggle } from '../../verb/index.ts'
 import { create } from './create.ts'
+import { withCascade } from './delete.ts'
 import { tenantKind } from './kind.ts'
 import { quota } from './quota.ts'
+import { resume, suspend } from './suspend.ts'
 import { usage } from './usage.ts'
 
-/** The noun. */
-export const tenant = defineNoun(
-  'manage tenants, quotas and usage',
-  {
-    resource: 'Tenant',
-    kind: tenantKind,
-    example: 'shop',
-    list: {
-      filters: {
-        ancestor: text('name', 'only descendants of this tenant', { complete: 'tenant' }),
-      },
-      examples: ['tenant list', 'tenant list --ancestor shop -o json'],
+const definition: Resource<'Tenant'> = {
+  resource: 'Tenant',
+  kind: tenantKind,
+  example: 'shop',
+  list: {
+    filters: {
+      ancestor: text('name', 'only descendants of this tenant', { complete: 'tenant' }),
     },
-    remove: {
-      summary: 'delete a tenant that has no children and owns nothing',
-      flags: {
-        force: toggle('delete even if managed by a Kubernetes cluster that no longer exists'),
-      },
-    },
-    manifest: { spec: 'completed', defaults: { quota: {} } },
+    examples: ['tenant list', 'tenant list --ancestor shop -o json'],
   },
-  [create, quota, usage],
-)
+  remove: {
+    flags: {
+      force: toggle('delete even if managed by a Kubernetes cluster that no longer exists'),
+    },
+  },
+  manifest: { spec: 'completed', defaults: { quota: {} } },
+}
+
+/** The noun. */
+export const tenant = defineNoun('manage tenants, quotas and usage', definition, [
+  create,
+  quota,
+  usage,
+  suspend,
+  resume,
+  withCascade(deleteVerb(definition)),
+])

@@ -2,7 +2,7 @@
  * Formats tenants: for each resource the quota, usage, amount given to child tenants and remainder.
  */
 
-import type { Tenant, TenantResources } from '@keelson/shared/api'
+import { type Tenant, TenantPhase, type TenantResources } from '@keelson/shared/api'
 import { formatBitRate } from '@keelson/shared/bit-rate'
 import { type Column, count, size } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
@@ -79,8 +79,18 @@ export const tenantKind: Kind<Tenant> = {
   },
 }
 
-function trouble({ status }: Tenant): string {
-  return status?.conditions.find(({ type }) => type === 'WithinQuota')?.message ?? ''
+function trouble(tenant: Tenant): string {
+  const { status } = tenant
+  if (status?.phase === TenantPhase.TENANT_PHASE_DELETING) return 'being deleted'
+  const overQuota = status?.conditions.find(({ type }) => type === 'WithinQuota')?.message
+  return [suspensionText(tenant), overQuota].filter(Boolean).join('; ')
+}
+
+function suspensionText({ meta, status }: Tenant): string {
+  if (!status?.suspension) return ''
+  const { reason, stopVms, tenant } = status.suspension
+  const source = tenant === meta?.name ? '' : ` with ${tenant}`
+  return `suspended${source}${stopVms ? ', VMs stopped' : ''}${reason && `: ${reason}`}`
 }
 
 function managerOf({ meta }: Tenant): string {

@@ -1,4 +1,4 @@
-import { type DeepPartial, Tenant, type TenantResources } from '@keelson/shared/api'
+import { type DeepPartial, Tenant, type TenantResources, TenantUsage } from '@keelson/shared/api'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createFakeCluster, type FakeCluster } from '../../testing/index.ts'
 
@@ -97,4 +97,34 @@ it('usage is a table, for spreadsheets too', async () => {
     'tenant,day,cpuHours,memoryGibHours,storageGibHours:gold,storageGibHours,snapshotGibHours\r\n' +
       'shop,2026-12-24,48,96.5,240,24,0\r\n',
   )
+})
+
+it('usage has traffic after the columns of every storage class', async () => {
+  const usage = ['gold', 'slow'].map((name) =>
+    TenantUsage.fromPartial({ tenant: name, storageGibHours: { [name]: 1 }, sentBytes: GIB }),
+  )
+  cluster.services = { tenants: { listTenantUsage: async () => ({ usage, nextPageToken: '' }) } }
+  const [header, first] = (await cluster.run('tenant usage --csv')).stdout.split('\r\n')
+  expect(header).toMatch(/,storageGibHours:slow,sentBytes$/)
+  expect(first).toBe('gold,,0,0,1,0,,1073741824')
+})
+
+it('delete --cascade needs the typed name, and is bound to the tenant of its dry run', async () => {
+  const deleted: unknown[] = []
+  const deletionPlan = { resources: ['vm/shop/web'], resourceCount: 2, keptBackupCount: 3 }
+  cluster.services = {
+    tenants: {
+      async deleteTenant({ dryRun, expectedUid }) {
+        if (!dryRun) deleted.push(expectedUid)
+        return { tenant: tenant({}), operation: 'op', deletionPlan }
+      },
+    },
+  }
+  const line = 'tenant delete shop --cascade --no-wait'
+  expect((await cluster.run(line)).stderr).toContain('pass --yes')
+  const { stderr } = await cluster.run(line, { answer: 'yes' })
+  expect(stderr).toMatch(/vm\/shop\/web\n {2}and 1 more\n3 backups.*nothing was deleted/s)
+  expect(deleted).toEqual([])
+  await cluster.run(line, { answer: 'shop' })
+  expect(deleted).toEqual(['u'])
 })

@@ -1,7 +1,7 @@
 /** `keelson tenant usage`: report daily resource usage per tenant, for billing. */
 import { TenantServiceService, type TenantUsage } from '@keelson/shared/api'
 import { listPages } from '../../client/index.ts'
-import { type Column, csv, renderTable } from '../../output/index.ts'
+import { type Column, csv, renderTable, size } from '../../output/index.ts'
 import { defineVerb, optionalArgument, text, toggle } from '../../verb/index.ts'
 
 const hours = (value: number) => (value === 0 ? '' : value.toFixed(2))
@@ -11,8 +11,8 @@ export const usage = defineVerb({
   name: 'usage',
   summary: 'report daily resource usage per tenant, for billing',
   description:
-    'Reports resource-hours for each tenant, excluding its descendants. Usage is sampled every ' +
-    'five minutes, so resources that exist only between two samples are not counted.',
+    'Reports resource-hours and traffic for each tenant, excluding its descendants. The current ' +
+    'day can be five minutes behind.',
   args: {
     name: optionalArgument(
       'report this tenant and its descendants (default: all tenants)',
@@ -36,11 +36,16 @@ export const usage = defineVerb({
         client.call(TenantServiceService.listTenantUsage, { ...request, pageSize, pageToken }),
       ({ usage: rows }) => rows,
     )
-    const rows = items.map(rowOf)
+    const rows = items.map((one) => ({ ...rowOf(one), ...trailingColumnsOf(one) }))
+    // Scripts may read columns by position, so those of all classes and devices come first.
+    const titles = items.flatMap((one) => Object.keys(rowOf(one)))
+    const blank = Object.fromEntries(titles.map((title) => [title, '']))
+    const table = rows.map((row): Row => ({ ...blank, ...row }))
     await session.print({
       json: { usage: rows },
       names: [...new Set(items.map(({ tenant }) => `tenant/${tenant}`))],
-      human: (style) => (flags.csv ? csv(rows, true) : renderTable(columnsOf(rows), rows, style)),
+      human: (style) =>
+        flags.csv ? csv(table, true) : renderTable(columnsOf(table), table, style),
     })
   },
 })
@@ -62,6 +67,21 @@ function rowOf(one: TenantUsage): Row {
   }
 }
 
+/** An older coordinator reports none of these. */
+const TRAILING = [
+  'externalAddressHours',
+  'backupGibHours',
+  'sentBytes',
+  'receivedBytes',
+  'externalSentBytes',
+  'externalReceivedBytes',
+] as const
+
+function trailingColumnsOf(one: TenantUsage): Row {
+  const known = TRAILING.filter((field) => one[field] !== undefined)
+  return Object.fromEntries(known.map((field) => [field, Number(one[field])]))
+}
+
 function columnsOf(rows: readonly Row[]): Column<Row>[] {
   const titles = [...new Set(rows.flatMap(Object.keys))]
   return titles.map((title) => ({
@@ -69,7 +89,8 @@ function columnsOf(rows: readonly Row[]): Column<Row>[] {
     right: title !== 'tenant' && title !== 'day',
     cell(row) {
       const value = row[title]
-      return typeof value === 'number' ? hours(value) : (value ?? '')
+      if (typeof value !== 'number') return value ?? ''
+      return title.endsWith('Bytes') && value > 0 ? size(BigInt(value)) : hours(value)
     },
   }))
 }

@@ -1,5 +1,5 @@
-/** The page that lists the floating IPs of all routers. */
-import { listRouters } from '@keelson/shared/web'
+/** The page that lists reserved floating IPs, and those of routers. */
+import { listFloatingIps, listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import {
   ActionButtons,
@@ -7,30 +7,47 @@ import {
   floatingIpsOf,
   NEW_RESOURCE,
 } from '../../actions/index.ts'
-import { CopyCommand, QueryView } from '../../components/index.ts'
+import { CopyCommand, QueryView, Section } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { FULL_PAGE } from '../../forms/index.ts'
-import { FloatingIpTable } from '../network/index.ts'
+import {
+  FloatingIpTable,
+  RESERVE_IP,
+  RESERVED_IP_CHANGES,
+  ReservedIpTable,
+} from '../network/index.ts'
 
 export function FloatingIps(): JSX.Element {
-  const answer = useQuery(listRouters, FULL_PAGE, { on: ['router'] })
+  const reserved = useQuery(listFloatingIps, FULL_PAGE, RESERVED_IP_CHANGES)
+  const ofRouters = useQuery(listRouters, FULL_PAGE, { on: ['router'] })
   return (
     <div class="page">
       <header class="title">
         <h1>Floating IPs</h1>
-        {answer.value?.nextPageToken && (
-          <span class="sub">of the first {FULL_PAGE.pageSize} routers</span>
+        {(reserved.value?.nextPageToken || ofRouters.value?.nextPageToken) && (
+          <span class="sub">of the first {FULL_PAGE.pageSize} reservations and routers</span>
         )}
         <span class="acts">
-          <ActionButtons actions={[CREATE_FLOATING_IP]} rows={[NEW_RESOURCE]} noun="floating IP" />
-          <CopyCommand command="keelson router list -o yaml" />
+          <ActionButtons
+            actions={[RESERVE_IP, CREATE_FLOATING_IP]}
+            rows={[NEW_RESOURCE]}
+            noun="floating IP"
+          />
+          <CopyCommand command="keelson floating-ip list" />
         </span>
       </header>
       <div class="grid">
         <div>
-          <QueryView of={answer}>
-            {({ routers }) => <FloatingIpTable of={routers.flatMap(floatingIpsOf)} />}
-          </QueryView>
+          <Section title="Reserved" note="kept when their VM is deleted">
+            <QueryView of={reserved}>
+              {({ floatingIps }) => <ReservedIpTable of={floatingIps} />}
+            </QueryView>
+          </Section>
+          <Section title="Without a reservation" note="released with their VM or router">
+            <QueryView of={ofRouters}>
+              {({ routers }) => <FloatingIpTable of={routers.flatMap(floatingIpsOf)} />}
+            </QueryView>
+          </Section>
         </div>
       </div>
     </div>

@@ -22,6 +22,7 @@ export const NETWORK_PAGES: readonly Page[] = [
   },
   {
     name: 'floating-ips',
+    subjects: ['floating-ip'],
     title: 'Floating IPs',
     parent: 'networks',
     view: lazy(async () => (await import('./floating-ips.tsx')).FloatingIps),

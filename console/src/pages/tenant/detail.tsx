@@ -1,6 +1,7 @@
 /** The detail panel of a tenant: quota, current usage and usage history. */
-import type { Tenant } from '@keelson/shared/model'
+import type { Tenant, TenantSuspension } from '@keelson/shared/model'
 import { getTenant } from '@keelson/shared/web'
+import type { JSX } from 'preact'
 import { ActionButtons, TENANT_ACTIONS } from '../../actions/index.ts'
 import { Facts, QueryView, Section, Table } from '../../components/index.ts'
 import { useEvents, useQuery } from '../../data/index.ts'
@@ -8,6 +9,7 @@ import { humanizeName } from '../../format.ts'
 import { routeHref } from '../../route.ts'
 import { Conditions, Detail, History } from '../resource-list/index.ts'
 import { listResourceUsage, type ResourceUsage } from './amounts.ts'
+import { LIFECYCLE_ACTIONS } from './lifecycle-actions.ts'
 import { tenantStatusLabel } from './state.ts'
 import { Usage } from './usage.tsx'
 
@@ -27,6 +29,19 @@ export function TenantDetail({ name }: { readonly name: string }) {
 const shownOr = ({ shown }: ResourceUsage, value: number | undefined, otherwise: string) =>
   value === undefined ? <span class="faint">{otherwise}</span> : shown(value)
 
+function SuspensionNote({
+  of: { reason, stopVms, tenant },
+}: {
+  readonly of: TenantSuspension
+}): JSX.Element {
+  return (
+    <p class="note warn">
+      Tenant {tenant} is suspended{stopVms && ', and its VMs are stopped'}
+      {reason ? `: ${reason}` : '.'}
+    </p>
+  )
+}
+
 function Parts({ of: tenant }: { readonly of: Tenant }) {
   const { meta, spec, status } = tenant
   const things = (page: string, title: string) => (
@@ -35,7 +50,14 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
   return (
     <>
       <Conditions of={status.conditions} />
-      <ActionButtons actions={TENANT_ACTIONS} rows={[tenant]} noun="tenant" small />
+      {status.suspension && <SuspensionNote of={status.suspension} />}
+      <ActionButtons
+        actions={[...TENANT_ACTIONS, ...LIFECYCLE_ACTIONS]}
+        shown={5}
+        rows={[tenant]}
+        noun="tenant"
+        small
+      />
       <Section title="Quota" note="including descendant tenants">
         <Table
           caption="Quota and use"

@@ -8,5 +8,6 @@ export function tenantStatusLabel({ status }: Tenant): StatusLabel {
     (one) => one.type === 'WithinQuota' && one.status === 'False',
   )
   if (status.phase === 'Deleting') return ['work', 'Being deleted']
+  if (status.suspension) return ['warn', 'Suspended']
   return isOver ? ['warn', 'Over its quota'] : ['ok', 'In use']
 }

@@ -16,6 +16,9 @@ const MEASURES: readonly (readonly [title: string, of: (day: TenantUsage) => num
   ['CPU hours', ({ cpuHours }) => cpuHours],
   ['GiB hours of memory', ({ memoryGibHours }) => memoryGibHours],
   ['GiB hours of volumes', ({ storageGibHours }) => sum(storageGibHours)],
+  ['GiB hours of backups', ({ backupGibHours = 0 }) => backupGibHours],
+  ['Hours of external addresses', ({ externalAddressHours = 0 }) => externalAddressHours],
+  ['GiB sent to external networks', ({ externalSentBytes = 0 }) => externalSentBytes / 2 ** 30],
 ]
 
 export function Usage({ of: tenant }: { readonly of: string }) {

@@ -1,5 +1,10 @@
 /** The interfaces, floating IPs, security groups and SSH command of a VM. */
-import { localName, parseSelector, type VirtualMachine } from '@keelson/shared/model'
+import {
+  localName,
+  parseSelector,
+  type FloatingIp as ReservedIp,
+  type VirtualMachine,
+} from '@keelson/shared/model'
 import type { JSX } from 'preact'
 import {
   ActionButtons,
@@ -14,7 +19,12 @@ import { CopyCommand, Section, Table } from '../../components/index.ts'
 import { count } from '../../format.ts'
 import { cli, shellQuote, useRouters } from '../../forms/index.ts'
 import { routeHref } from '../../route.ts'
-import { FloatingIpTable, NewFloatingIp } from '../network/index.ts'
+import {
+  FloatingIpTable,
+  NewFloatingIp,
+  ReservedIpTable,
+  useReservedIps,
+} from '../network/index.ts'
 import { Links } from '../resource-list/index.ts'
 
 interface Props {
@@ -31,8 +41,15 @@ function useFloatingIps({ meta }: VirtualMachine): readonly FloatingIp[] {
     .filter(({ virtualMachine }) => localName(virtualMachine) === localName(meta.name))
 }
 
+function useReservedIpsOf({ meta }: VirtualMachine): readonly ReservedIp[] {
+  return useReservedIps({ tenant: meta.tenant ?? '' }).filter(
+    ({ spec }) => localName(spec.virtualMachine) === localName(meta.name),
+  )
+}
+
 export function SshCommand({ of: vm }: Props): JSX.Element {
-  const [floating] = useFloatingIps(vm)
+  const reserved = useReservedIpsOf(vm).find(({ status }) => status.phase === 'Assigned')
+  const floating = useFloatingIps(vm)[0] ?? reserved?.status
   const own = vm.status.interfaces.flatMap((one) => [
     ...one.ipAddresses,
     ...one.observedIpAddresses,
@@ -114,16 +131,18 @@ export function Interfaces({ of: vm }: Props): JSX.Element {
 
 export function VmFloatingIps({ of: vm }: Props): JSX.Element {
   const ips = useFloatingIps(vm)
+  const reserved = useReservedIpsOf(vm)
   return (
     <Section
       title="Floating IPs"
       aside={
-        ips.length === 0 && (
+        ips.length + reserved.length === 0 && (
           <NewFloatingIp preset={{ vm: vm.meta.name, tenant: vm.meta.tenant ?? '' }} />
         )
       }
     >
-      <FloatingIpTable of={ips} omit="VM" />
+      {reserved.length > 0 && <ReservedIpTable of={reserved} omit={['Tenant', 'VM']} />}
+      {(ips.length > 0 || reserved.length === 0) && <FloatingIpTable of={ips} omit="VM" />}
     </Section>
   )
 }

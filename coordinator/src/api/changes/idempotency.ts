@@ -36,11 +36,13 @@ const RESOURCES: readonly AnyResource[] = KINDS.flatMap(({ resource }) => resour
 /** Response fields that only comment on a change. A retry leaves them empty. */
 const COMMENTS: ReadonlySet<string> = new Set([
   'deletedVolumes',
+  'deletionPlan',
   'detachedVolumes',
   'diskPlans',
   'migrationWarning',
   'notes',
   'placementReport',
+  'unaffectedVms',
   'warning',
 ])
 

@@ -17,6 +17,7 @@ import {
 import type { Message } from './references.ts'
 import { RULES, type TenantMethodRule } from './rules.ts'
 import type { TenantScope } from './scope.ts'
+import { suspensionError, untilSuspended } from './suspension.ts'
 import { createTenantView, tenantOf } from './view.ts'
 
 type Handler = (request: unknown, context: CallContext) => unknown
@@ -86,6 +87,8 @@ function heldHandler(handle: Handler, rule: TenantMethodRule, current: CurrentTe
   if (typeof rule === 'string') return handle
   return (request, context) => {
     const reach = reachOf(termOf(rule, context, current), context)
+    const refusal = suspensionError(reach.whole, context)
+    if (refusal) throw refusal
     const method = (rule.reach === 'each' && rule.itemMethod) || rpcMethodName(context.method)
     const hold = (one: unknown): unknown => {
       checkRequest(method, one as Message, reach)
@@ -123,8 +126,9 @@ async function callTold(handle: Handler, rule: Passing, { context, request, term
 
 async function* streamTold(handle: Handler, _: Passing, { context, request, term }: Call) {
   const reach = reachOf(term, context)
+  const open = (inner: CallContext): Answers => handle(request, inner) as Answers
   try {
-    for await (const answer of handle(request, context) as Answers)
+    for await (const answer of untilSuspended(term.pipeline, context, open))
       yield redactResponse(answer, reach)
   } catch (error) {
     throw redactTenantError(error, reach, request)

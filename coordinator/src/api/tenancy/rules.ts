@@ -85,6 +85,8 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   DeleteTenant: held(guardDescendantTenant),
   ListTenantUsage: { reach: 'seen', hold: guardUsageQuery },
   GrantQuota: 'closed',
+  SuspendTenant: 'closed',
+  ResumeTenant: 'closed',
 
   // What concerns all of these.
   UpdateLabels: CHANGE,

@@ -17,6 +17,7 @@ import {
   countByPhase,
   poolId,
   type StateView,
+  suspensionOf,
   totalOwnUsage,
 } from '../../state/index.ts'
 import { auditMetrics } from './audit.ts'
@@ -29,6 +30,7 @@ import { networkMetrics } from './networks.ts'
 import { nodeHardwareMetrics } from './node-hardware.ts'
 import { notificationMetrics } from './notifications.ts'
 import { oidcMetrics } from './oidc.ts'
+import { tenantTrafficMetric } from './tenant-traffic.ts'
 import { transitEncryptionMetrics } from './transit-encryption.ts'
 import { vmUsageMetrics } from './vm-usage.ts'
 
@@ -123,6 +125,15 @@ function tenantMetrics(state: StateView): readonly Metric[] {
       'Quota of the tenant and its descendants.',
       each((tenant) => state.tenancy.standing(tenant).quota),
     ),
+    gauge(
+      'tenant_suspended',
+      'Whether the tenant or an ancestor is suspended.',
+      [...used.keys()].map((tenant) => ({
+        labels: { tenant },
+        value: suspensionOf(state, tenant) ? 1 : 0,
+      })),
+    ),
+    tenantTrafficMetric(state),
   ]
 }
 

@@ -88,6 +88,8 @@ export function expectRecovered(state: StateView): void {
     expect(waiting?.remedy ?? '', label).toContain('keelson ')
     const { node, reason } = waiting!
     if (USER_WAITS.test(reason) && (node === '' || isOnline(state, node))) continue
+    // Only the node itself can erase its replicas.
+    if (kind === 'TenantDelete' && state.nodes.get(node)?.status.phase === 'Offline') continue
     const hasOnlyData = stranded.some(({ status }) =>
       status.replicas.some((one) => one.node === node && isDiskful(one)),
     )

@@ -122,6 +122,10 @@ function applyPlan({ decide, run, stamp }: ModelCluster): void {
   })
 }
 
+function deleteTenant({ run }: ModelCluster): void {
+  run('DeleteTenantTree', 'shop', { name: 'shop', deleteBackups: false, force: false })
+}
+
 function inLayouts(layouts: readonly Layout[], scenario: Scenario): [Scenario, ...Scenario[]] {
   return [scenario, ...layouts.map((layout) => ({ ...scenario, layout }))]
 }
@@ -206,6 +210,14 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     { variant: 'on another node', prepare: VM, start: [cloneVm(['d'])] },
   ],
   VolumeExport: [{ start: [({ run }) => run('ExportVolume', 'v', { name: 'v' })] }],
+  TenantDelete: [
+    { prepare: ['tenant make', 'tenant create shop'], start: [deleteTenant] },
+    {
+      variant: 'with a volume',
+      prepare: ['volume create own --tenant shop --replicas 2', 'tenant make'],
+      start: [deleteTenant],
+    },
+  ],
   DiskWipe: [
     {
       prepare: ['disks a sdb=FOREIGN:ext4'],

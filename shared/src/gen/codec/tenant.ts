@@ -44,6 +44,13 @@ export const heldBackCodec = to.record<pb.HeldBack, model.HeldBack>({
   until: to.time,
 })
 
+export const tenantSuspensionCodec = to.record<pb.TenantSuspension, model.TenantSuspension>({
+  tenant: to.text,
+  since: to.time,
+  reason: to.text,
+  stopVms: to.bool,
+})
+
 export const tenantStatusCodec = to.record<pb.TenantStatus, model.TenantStatus>({
   phase: tenantPhaseCodec,
   conditions: to.list(conditionCodec),
@@ -56,12 +63,19 @@ export const tenantStatusCodec = to.record<pb.TenantStatus, model.TenantStatus>(
   childCount: to.number,
   kubernetesGrant: to.optional(kubernetesGrantCodec),
   heldBack: to.optional(heldBackCodec),
+  suspension: to.optional(tenantSuspensionCodec),
 })
 
 export const tenantCodec = to.record<pb.Tenant, model.Tenant>({
   meta: to.required(objectMetaCodec),
   spec: to.required(tenantSpecCodec),
   status: to.required(tenantStatusCodec),
+})
+
+export const tenantDeletionPlanCodec = to.record<pb.TenantDeletionPlan, model.TenantDeletionPlan>({
+  resources: to.texts,
+  resourceCount: to.number,
+  keptBackupCount: to.number,
 })
 
 export const tenantUsageCodec = to.record<pb.TenantUsage, model.TenantUsage>({
@@ -72,4 +86,10 @@ export const tenantUsageCodec = to.record<pb.TenantUsage, model.TenantUsage>({
   storageGibHours: to.numberMap,
   snapshotGibHours: to.number,
   deviceHours: to.numberMap,
+  externalAddressHours: to.optional(to.number),
+  backupGibHours: to.optional(to.number),
+  sentBytes: to.optional(to.int64),
+  receivedBytes: to.optional(to.int64),
+  externalSentBytes: to.optional(to.int64),
+  externalReceivedBytes: to.optional(to.int64),
 })

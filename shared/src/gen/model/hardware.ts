@@ -927,7 +927,7 @@ export interface PortRates {
 
 /** Counters of one port since it was attached, from the VM's point of view. */
 export interface PortReading {
-  /** Id of the port, as NetworkPort has it. */
+  /** Id of the port, as NetworkPort has it, or "ROUTER_UID/gateway" for a router's external port. */
   readonly id: string
   /** Bytes received by the VM. */
   readonly receivedBytes: number
@@ -953,7 +953,7 @@ export interface PortReading {
 export interface PortReadings {
   /** When they were read, by the node's clock. */
   readonly collectedAt: number
-  /** In order of id. */
+  /** Ports of VMs in order of id, then those of NAT gateways. */
   readonly ports: readonly PortReading[]
 }
 

@@ -48,7 +48,7 @@ export interface TenantResources {
    * usage.
    */
   readonly extended: Readonly<Record<string, number>>
-  /** Addresses of VMs, routers and load balancers on external networks. */
+  /** Floating IPs, and addresses of VMs, routers and load balancers on external networks. */
   readonly outsideAddresses?: number
   /** Data of backups in all targets, in bytes before compression and deduplication. */
   readonly backupBytes?: number
@@ -103,6 +103,18 @@ export interface HeldBack {
   readonly until: number
 }
 
+/** While a tenant is suspended, its tokens can only read, and its own schedules do not run. */
+export interface TenantSuspension {
+  /** The tenant that was suspended. */
+  readonly tenant: string
+  /** When it began. */
+  readonly since: number
+  /** Shown to the tenant's users. */
+  readonly reason: string
+  /** Whether this suspension or an ancestor's keeps the tenant's libvirt VMs stopped. */
+  readonly stopVms: boolean
+}
+
 /** Observed state and usage of a tenant. */
 export interface TenantStatus {
   /** Lifecycle phase of the tenant. */
@@ -127,6 +139,8 @@ export interface TenantStatus {
   readonly kubernetesGrant?: KubernetesGrant
   /** Quota being reclaimed for pending requests; absent if there is none. */
   readonly heldBack?: HeldBack
+  /** Its own suspension, or else the nearest ancestor's; absent if it is not suspended. */
+  readonly suspension?: TenantSuspension
 }
 
 /** An owner of resources. The root tenant, "root", always exists. */
@@ -141,6 +155,16 @@ export interface Tenant {
   readonly spec: TenantSpec
   /** Observed state and usage. */
   readonly status: TenantStatus
+}
+
+/** What a cascading deletion removes. */
+export interface TenantDeletionPlan {
+  /** The first 1000 resources in order of deletion, such as "vm/shop/web". */
+  readonly resources: readonly string[]
+  /** Number of all resources, including tenants. */
+  readonly resourceCount: number
+  /** Number of backups that go to the administrator instead. */
+  readonly keptBackupCount: number
 }
 
 /** Resource-hours of one tenant on one day, excluding its descendants. */
@@ -159,4 +183,16 @@ export interface TenantUsage {
   readonly snapshotGibHours: number
   /** Devices times hours, by resource. */
   readonly deviceHours: Readonly<Record<string, number>>
+  /** Floating IPs and other addresses on external networks times hours. */
+  readonly externalAddressHours?: number
+  /** GiB of backup data, before compression, times hours. */
+  readonly backupGibHours?: number
+  /** Bytes that its VMs sent on Keelson networks, to any destination. */
+  readonly sentBytes?: number
+  /** Bytes that its VMs received on Keelson networks. */
+  readonly receivedBytes?: number
+  /** Bytes that its NAT gateways, and its VMs' interfaces on external networks, sent there. */
+  readonly externalSentBytes?: number
+  /** Bytes that the same received from external networks. */
+  readonly externalReceivedBytes?: number
 }

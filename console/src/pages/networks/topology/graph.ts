@@ -8,6 +8,7 @@ import {
   useRouters,
   type Values,
 } from '../../../forms/index.ts'
+import { useReservedIps } from '../../network/index.ts'
 import type { Vertex } from './layout.ts'
 
 /** A resource in the diagram. */
@@ -26,6 +27,7 @@ export function useTopologyGraph(
   const query = useOwnedQuery(values)
   const networks = useNetworks(values)
   const routers = useRouters(values)
+  const reserved = useReservedIps(values)
   const balancers = useQuery(listLoadBalancers, query, { on: ['loadBalancer'] }).value
     ?.loadBalancers
   const vms = useQuery(listVirtualMachines, { ...query, pageSize: MAX_VMS }, { on: ['vm'] }).value
@@ -35,6 +37,7 @@ export function useTopologyGraph(
       .flatMap(({ status }) => status.floatingAddresses)
       .map((ip) => [ip.virtualMachine, ip.address]),
   )
+  for (const { spec, status } of reserved) floatingIps.set(spec.virtualMachine, status.address)
   const boxes = [
     ...networks.map((network): ResourceBox => {
       const { name } = network.meta

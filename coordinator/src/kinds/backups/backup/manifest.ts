@@ -119,13 +119,18 @@ export function reassignBackupsOfDeletedTenants(draft: Draft, limit: number): bo
       claimsOn(state, `backup/${name}`).length === 0
     )
   })
-  for (const backup of inherited.slice(0, limit)) {
-    const { tenant: _, ...meta } = backup.meta
-    const name = freeId(draft, '', localName(meta.name), meta.uid)
-    draft.remove('dataBackup', meta.name)
-    draft.put('dataBackup', name, { ...backup, meta: { ...meta, name } })
-  }
+  for (const backup of inherited.slice(0, limit)) giveToAdministrator(draft, backup)
   return inherited.length > 0
+}
+
+/** Takes a backup from its tenant and from its schedule's retention, and returns its new name. */
+export function giveToAdministrator(draft: Draft, backup: BackupRecord): string {
+  const { tenant: _, ...meta } = backup.meta
+  const { [SCHEDULE_LABEL]: _schedule, ...labels } = meta.labels
+  const name = freeId(draft, '', localName(meta.name), meta.uid)
+  draft.remove('dataBackup', meta.name)
+  draft.put('dataBackup', name, { ...backup, meta: { ...meta, name, labels } })
+  return name
 }
 
 /** Another target, or this cluster, may have used the name for a different backup. */

@@ -2,7 +2,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ScheduleAction, ScheduleRun } from '@keelson/shared/model'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView, suspensionOf } from '../../../state/index.ts'
 import type { Command, CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { requireFound } from '../../common/lookup.ts'
@@ -64,6 +64,11 @@ export function decideAdvanceSchedule(
   if (needsReplanning(schedule, stamp.now)) {
     draft.put('schedule', name, replan(schedule, stamp.now))
     draft.event('Warning', 'ScheduleReplanned', `schedule/${name}`, 'the clock was set back')
+    return draft.decision({ name })
+  }
+  if (!schedule.progress && suspensionOf(state, schedule.meta.tenant)) {
+    draft.put('schedule', name, withNextRun(schedule, stamp.now))
+    draft.event('Normal', 'ScheduleSkipped', `schedule/${name}`, 'its tenant is suspended')
     return draft.decision({ name })
   }
   const next = schedule.progress

@@ -17,6 +17,7 @@ import { vmMigration } from '../../vms/vm/migration.ts'
 import { vmClone } from '../../vms/vm-snapshot/clone-operation.ts'
 import { vmRollback } from '../../vms/vm-snapshot/rollback.ts'
 import { nodeDrain, poolDrain, rebalanceOperation } from '../rebalance/operation-type.ts'
+import { tenantDelete } from '../tenant-deletion/operation.ts'
 
 /** The implementation of each kind of operation. */
 export const OPERATION_TYPES: OperationTypes = registerOperationTypes({
@@ -39,4 +40,5 @@ export const OPERATION_TYPES: OperationTypes = registerOperationTypes({
   VirtualMachineClone: vmClone,
   VolumeExport: volumeExportOperation,
   DiskWipe: diskWipe,
+  TenantDelete: tenantDelete,
 })

@@ -7,6 +7,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { isRunByAgent } from '../../vms/vm/agent-engine.ts'
 import { shouldGuestRun } from '../../vms/vm/desired-item.ts'
 import { hasGuest } from '../../vms/vm/phase.ts'
+import { isHeldBySuspension } from '../../vms/vm/suspension.ts'
 
 const SHOWN = 20
 
@@ -74,7 +75,11 @@ export function decideStartCluster(
 /** The VMs that a shutdown stops, and a start brings back. */
 export function vmsMeantToRun(state: StateView): VirtualMachine[] {
   return [...state.virtualMachines.values()].filter(
-    (vm) => vm.status.node !== '' && shouldGuestRun(vm) && isRunByAgent(state, vm),
+    (vm) =>
+      vm.status.node !== '' &&
+      shouldGuestRun(vm) &&
+      isRunByAgent(state, vm) &&
+      !isHeldBySuspension(state, vm),
   )
 }
 

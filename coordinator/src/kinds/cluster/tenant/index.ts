@@ -4,13 +4,25 @@ import type { Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
 import { decideGrantQuota, decideHoldBack } from './grant.ts'
 import { tenants } from './resource.ts'
+import { decideResumeTenant, decideSuspendTenant } from './suspension.ts'
 import { decideCreateTenant, decideMakeTenants, decideUpdateTenant } from './tenant.ts'
+import { decideRecordTraffic, type TrafficCounters, type TrafficSample } from './traffic.ts'
 import { decideRecordUsage, type MonthlyUsage } from './usage.ts'
 
 declare module '../../../state/records.ts' {
   interface RecordTypes {
     /** With the sums of its status left out: they are derived. */
-    readonly tenant: Tenant
+    readonly tenant: Tenant & {
+      /** Set while a cascading deletion runs. */
+      readonly deletion?: {
+        readonly deleteBackups: boolean
+        readonly force: boolean
+        /** The number of resources at its start. */
+        readonly total: number
+      }
+    }
+    /** By the UID of a VM or router. */
+    readonly trafficCounters: TrafficCounters
     /** By `<tenant>/<month>`. */
     readonly tenantUsage: MonthlyUsage
   }
@@ -39,6 +51,12 @@ declare module '../../common/command.ts' {
       /** Also if Kubernetes manages it. */
       readonly force: boolean
     }
+    readonly SuspendTenant: {
+      readonly name: string
+      readonly reason: string
+      readonly stopVms: boolean
+    }
+    readonly ResumeTenant: { readonly name: string }
     /** Creates the root tenant and the tenants that volumes and VMs name. */
     readonly MakeTenants: {
       readonly tenants: readonly { readonly name: string; readonly uid: string }[]
@@ -56,6 +74,7 @@ declare module '../../common/command.ts' {
       /** How long it is waited for. */
       readonly forMs: number
     }
+    readonly RecordTraffic: { readonly samples: readonly TrafficSample[] }
     readonly RecordTenantUsage: { readonly tenants: readonly string[] }
   }
 }
@@ -66,9 +85,12 @@ export const tenant = defineKind({
   decisions: {
     CreateTenant: decideCreateTenant,
     UpdateTenant: decideUpdateTenant,
+    SuspendTenant: decideSuspendTenant,
+    ResumeTenant: decideResumeTenant,
     MakeTenants: decideMakeTenants,
     GrantQuota: decideGrantQuota,
     HoldBackQuota: decideHoldBack,
+    RecordTraffic: decideRecordTraffic,
     RecordTenantUsage: decideRecordUsage,
   },
 })

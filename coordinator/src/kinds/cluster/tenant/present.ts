@@ -5,6 +5,7 @@ import {
   type Tenant,
   type TenantResources,
   type TenantStatus,
+  type TenantSuspension,
   tenantAncestry,
 } from '@keelson/shared/model'
 import {
@@ -12,7 +13,9 @@ import {
   addAmounts,
   amountsOf,
   amountsToResources,
+  deletingTenantOf,
   type StateView,
+  suspensionOf,
   totalOwnUsage,
   unusedNamespaceGrant,
 } from '../../../state/index.ts'
@@ -48,8 +51,14 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
   const used = totalOwnUsage(state.tenancy.standing(name))
   const tree = new Map(used)
   addBelow(state, name, tree)
+  const suspension = effectiveSuspension(tenant, state)
+  const isDeleting =
+    tenant.meta.deletionRequestedAt !== undefined ||
+    deletingTenantOf(state, tenant.spec.parent) !== undefined
   const status: TenantStatus = {
     ...tenant.status,
+    ...(suspension && { suspension }),
+    phase: isDeleting ? 'Deleting' : 'Active',
     conditions: conditionsOf(tenant, state),
     ancestors: tenantAncestry(name).slice(1).reverse(),
     used: amountsToResources(used),
@@ -60,6 +69,16 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
     childCount: children.size,
   }
   return { ...tenant, status }
+}
+
+/** The record of a dry run differs from the stored one, so only its ancestors are looked up. */
+function effectiveSuspension(
+  { spec, status }: Tenant,
+  state: StateView,
+): TenantSuspension | undefined {
+  const inherited = suspensionOf(state, spec.parent)
+  const nearest = status.suspension ?? inherited
+  return nearest && inherited?.stopVms ? { ...nearest, stopVms: true } : nearest
 }
 
 function addBelow(state: StateView, name: string, sum: Map<string, number>): void {

@@ -14,6 +14,8 @@ import {
   amountsOf,
   createDraft,
   type Draft,
+  deletingTenantOf,
+  type RecordTypes,
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -23,6 +25,7 @@ import {
   describeDifferences,
   newMeta,
   refuseConflictingSpec,
+  refuseStillDeleting,
   requireFound,
 } from '../../common/lookup.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
@@ -30,7 +33,7 @@ import { NO_AMOUNTS, withoutUsageTotals } from './present.ts'
 import { formatQuotaAmount, quotaKeyLabel, refuseOverQuota } from './quota.ts'
 
 /** The tenant of that name; the root exists from the start. */
-export function findTenant(state: StateView, name: string): Tenant {
+export function findTenant(state: StateView, name: string): RecordTypes['tenant'] {
   return requireFound(state.table('tenant').get(name), 'tenant', name)
 }
 
@@ -40,6 +43,8 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
   const draft = createDraft(state, stamp)
   const existing = state.table('tenant').get(name)
   if (existing) {
+    const deleting = deletingTenantOf(state, name)
+    if (deleting !== undefined) refuseStillDeleting('tenant', deleting)
     const changed = describeDifferences<object>(existing.spec, {
       isolationLevel: undefined,
       maxPriority: undefined,
@@ -133,10 +138,10 @@ export function decideDeleteTenant(
   const help = `if the Kubernetes cluster no longer exists: keelson tenant delete ${name} --force`
   if (!force) refuseKubernetesOwned('tenant', meta, stamp, 'delete', help)
   const children = [...state.tenancy.childrenOf(name)]
+  const remedy = `delete those first, or all at once: keelson tenant delete ${name} --cascade`
   if (children.length > 0)
-    refuseOccupied(`tenant "${name}" has children: ${listed(children)}`, 'delete those first')
-  if (owned.length > 0)
-    refuseOccupied(`tenant "${name}" owns ${listed(owned)}`, 'delete those first')
+    refuseOccupied(`tenant "${name}" has children: ${listed(children)}`, remedy)
+  if (owned.length > 0) refuseOccupied(`tenant "${name}" owns ${listed(owned)}`, remedy)
   const draft = createDraft(state, stamp)
   draft.remove('tenant', name)
   draft.event('Normal', 'TenantDeleted', `tenant/${name}`, 'deleted')

@@ -24,7 +24,7 @@ export interface MonthlyUsage {
   readonly countedUntil: number
   /** Whether it may have used anything since then. */
   readonly isUsing: boolean
-  /** Amounts times milliseconds by day, such as "2026-12-24", and by sort. */
+  /** Amounts times milliseconds by day, such as "2026-12-24", and by sort; traffic in bytes. */
   readonly days: Readonly<Record<string, Readonly<Record<string, number>>>>
 }
 
@@ -107,6 +107,22 @@ function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void 
   } while (from < stamp.now)
 }
 
+/** Adds amounts that do not depend on time, such as traffic, to the current day. */
+export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void {
+  const { now } = draft.stamp
+  // The record of a new month marks everything before it as counted.
+  countUntilNow(draft, tenant, false)
+  const day = formatIsoDay(now)
+  const id = usageId(tenant, day)
+  const month: MonthlyUsage = draft.get('tenantUsage', id) ?? {
+    countedUntil: now,
+    isUsing: true,
+    days: {},
+  }
+  const days = { ...month.days, [day]: grown(month.days[day], amounts, 1) }
+  draft.put('tenantUsage', id, { ...month, days })
+}
+
 function newestMonth(state: StateView, tenant: string): MonthlyUsage | undefined {
   const months = state.table('tenantUsage')
   const newest = months.idsWithPrefix(`${tenant}/`).at(-1)
@@ -142,6 +158,8 @@ const BILLED: ReadonlySet<string> = new Set([
   'classStorageBytes',
   'snapshotBytes',
   'devices',
+  'backupBytes',
+  'outsideAddresses',
 ])
 
 function isBilled(key: string): boolean {
@@ -209,5 +227,11 @@ function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number
     cpuHours: (sums.cpuMillis ?? 0) / 1000 / HOUR_MS,
     memoryGibHours: (sums.memoryBytes ?? 0) / GIB / HOUR_MS,
     snapshotGibHours: (sums.snapshotBytes ?? 0) / GIB / HOUR_MS,
+    externalAddressHours: (sums.outsideAddresses ?? 0) / HOUR_MS,
+    backupGibHours: (sums.backupBytes ?? 0) / GIB / HOUR_MS,
+    sentBytes: sums.sentBytes ?? 0,
+    receivedBytes: sums.receivedBytes ?? 0,
+    externalSentBytes: sums.externalSentBytes ?? 0,
+    externalReceivedBytes: sums.externalReceivedBytes ?? 0,
   }
 }

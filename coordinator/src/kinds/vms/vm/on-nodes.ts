@@ -22,6 +22,7 @@ import {
 import { liveMigrationTarget } from './migratability.ts'
 import { recordRelay } from './migration-relay.ts'
 import { recordEngineReport } from './report.ts'
+import { isHeldBySuspension, withheldVms } from './suspension.ts'
 
 /** A VM is on its node, and on the target too during a live migration. */
 export const onNodes: TrackedOnNodes<'machine'> = {
@@ -29,7 +30,7 @@ export const onNodes: TrackedOnNodes<'machine'> = {
   table: 'virtualMachine',
   dependsOn: ['class', 'cluster'],
   nodesOf,
-  waiting: vmsAwaitingRelease,
+  waiting: (state) => [...vmsAwaitingRelease(state), ...withheldVms(state)],
   desired(state, name, node) {
     // The assignment can be outdated, if the VM has only just moved.
     if (!nodesOf(state, name).includes(node)) return undefined
@@ -77,7 +78,7 @@ function nodesOf(state: StateView, name: string): readonly string[] {
   if (node === '' || !isRunByAgent(state, vm)) return []
   const target = liveMigrationTarget(state, vm)
   if (target) return [node, target]
-  return isShutDown(state) ? [] : [node]
+  return isShutDown(state) || isHeldBySuspension(state, vm) ? [] : [node]
 }
 
 function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'machine'>): void {

@@ -7,6 +7,7 @@ import type {
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline, isShutDown } from '../../common/lookup.ts'
+import { isHeldBySuspension } from './suspension.ts'
 
 /** Whether a VM is to have a place. */
 export function needsPlacement({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
@@ -44,7 +45,7 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   const { engine, node } = status
   if (meta.deletionRequestedAt !== undefined) return 'Deleting'
   if (node === '') return needsPlacement(spec) ? 'Pending' : 'Stopped'
-  if (!engine && isShutDown(state)) return 'Stopped'
+  if (!engine && (isShutDown(state) || isHeldBySuspension(state, vm))) return 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'
   // Its place is given up when it has stopped, not before.
   if (!needsPlacement(spec)) return 'Stopping'

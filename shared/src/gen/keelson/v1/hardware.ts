@@ -2153,13 +2153,13 @@ export interface PortReadings {
   collectedAt:
     | Date
     | undefined;
-  /** In order of id. */
+  /** Ports of VMs in order of id, then those of NAT gateways. */
   ports: PortReading[];
 }
 
 /** Counters of one port since it was attached, from the VM's point of view. */
 export interface PortReading {
-  /** Id of the port, as NetworkPort has it. */
+  /** Id of the port, as NetworkPort has it, or "ROUTER_UID/gateway" for a router's external port. */
   id: string;
   /** Bytes received by the VM. */
   receivedBytes: bigint;

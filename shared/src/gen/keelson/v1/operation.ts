@@ -71,6 +71,8 @@ export const OperationKind = {
   OPERATION_KIND_VOLUME_EXPORT: 32,
   /** OPERATION_KIND_DISK_WIPE - Erases a disk. Cannot be cancelled. */
   OPERATION_KIND_DISK_WIPE: 33,
+  /** OPERATION_KIND_TENANT_DELETE - Deletes a tenant with its descendants and all they own. Cancelling keeps what is left. */
+  OPERATION_KIND_TENANT_DELETE: 40,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -97,6 +99,7 @@ export namespace OperationKind {
   export type OPERATION_KIND_VIRTUAL_MACHINE_CLONE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
   export type OPERATION_KIND_VOLUME_EXPORT = typeof OperationKind.OPERATION_KIND_VOLUME_EXPORT;
   export type OPERATION_KIND_DISK_WIPE = typeof OperationKind.OPERATION_KIND_DISK_WIPE;
+  export type OPERATION_KIND_TENANT_DELETE = typeof OperationKind.OPERATION_KIND_TENANT_DELETE;
   export type UNRECOGNIZED = typeof OperationKind.UNRECOGNIZED;
 }
 
@@ -162,6 +165,9 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 33:
     case "OPERATION_KIND_DISK_WIPE":
       return OperationKind.OPERATION_KIND_DISK_WIPE;
+    case 40:
+    case "OPERATION_KIND_TENANT_DELETE":
+      return OperationKind.OPERATION_KIND_TENANT_DELETE;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -211,6 +217,8 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_VOLUME_EXPORT";
     case OperationKind.OPERATION_KIND_DISK_WIPE:
       return "OPERATION_KIND_DISK_WIPE";
+    case OperationKind.OPERATION_KIND_TENANT_DELETE:
+      return "OPERATION_KIND_TENANT_DELETE";
     case OperationKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

@@ -259,7 +259,7 @@ export interface TenantResources {
    * usage.
    */
   extended: { [key: string]: bigint };
-  /** Addresses of VMs, routers and load balancers on external networks. */
+  /** Floating IPs, and addresses of VMs, routers and load balancers on external networks. */
   outsideAddresses?:
     | number
     | undefined;
@@ -315,7 +315,25 @@ export interface TenantStatus {
     | KubernetesGrant
     | undefined;
   /** Quota being reclaimed for pending requests; absent if there is none. */
-  heldBack?: HeldBack | undefined;
+  heldBack?:
+    | HeldBack
+    | undefined;
+  /** Its own suspension, or else the nearest ancestor's; absent if it is not suspended. */
+  suspension?: TenantSuspension | undefined;
+}
+
+/** While a tenant is suspended, its tokens can only read, and its own schedules do not run. */
+export interface TenantSuspension {
+  /** The tenant that was suspended. */
+  tenant: string;
+  /** When it began. */
+  since:
+    | Date
+    | undefined;
+  /** Shown to the tenant's users. */
+  reason: string;
+  /** Whether this suspension or an ancestor's keeps the tenant's libvirt VMs stopped. */
+  stopVms: boolean;
 }
 
 /**
@@ -501,12 +519,79 @@ export interface DeleteTenantRequest {
   /** Delete even if managed by Kubernetes, for when that cluster no longer exists. */
   force: boolean;
   /** FAILED_PRECONDITION unless the resource has this meta.uid. */
-  expectedUid?: string | undefined;
+  expectedUid?:
+    | string
+    | undefined;
+  /**
+   * Also delete its descendants and all they own, except backups, which go to the administrator.
+   * Needs a cluster administrator.
+   */
+  cascade?:
+    | boolean
+    | undefined;
+  /** With cascade: delete the backups too. */
+  deleteBackups?: boolean | undefined;
 }
 
 /** The tenant being deleted. */
 export interface DeleteTenantResponse {
   /** The tenant, phase Deleting. */
+  tenant:
+    | Tenant
+    | undefined;
+  /** With cascade: the operation to watch. */
+  operation: string;
+  /** With cascade: what is left to delete. */
+  deletionPlan?: TenantDeletionPlan | undefined;
+}
+
+/** What a cascading deletion removes. */
+export interface TenantDeletionPlan {
+  /** The first 1000 resources in order of deletion, such as "vm/shop/web". */
+  resources: string[];
+  /** Number of all resources, including tenants. */
+  resourceCount: number;
+  /** Number of backups that go to the administrator instead. */
+  keptBackupCount: number;
+}
+
+/** Which tenant to suspend. */
+export interface SuspendTenantRequest {
+  /** Resource name. */
+  name: string;
+  /** Shown to the tenant's users; one line of at most 200 characters. */
+  reason: string;
+  /** Also shut down its VMs until it is resumed. They keep their run policy and reserved capacity. */
+  stopVms: boolean;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The suspended tenant. */
+export interface SuspendTenantResponse {
+  /** The tenant after the change. */
+  tenant:
+    | Tenant
+    | undefined;
+  /** With stop_vms: VMs that keep running, because libvirt is not their engine. */
+  unaffectedVms: string[];
+}
+
+/** Which tenant to resume. */
+export interface ResumeTenantRequest {
+  /** Resource name. */
+  name: string;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The resumed tenant. */
+export interface ResumeTenantResponse {
+  /** The tenant after the change. An ancestor's suspension still applies. */
   tenant: Tenant | undefined;
 }
 
@@ -569,6 +654,28 @@ export interface TenantUsage {
   snapshotGibHours: number;
   /** Devices times hours, by resource. */
   deviceHours: { [key: string]: number };
+  /** Floating IPs and other addresses on external networks times hours. */
+  externalAddressHours?:
+    | number
+    | undefined;
+  /** GiB of backup data, before compression, times hours. */
+  backupGibHours?:
+    | number
+    | undefined;
+  /** Bytes that its VMs sent on Keelson networks, to any destination. */
+  sentBytes?:
+    | bigint
+    | undefined;
+  /** Bytes that its VMs received on Keelson networks. */
+  receivedBytes?:
+    | bigint
+    | undefined;
+  /** Bytes that its NAT gateways, and its VMs' interfaces on external networks, sent there. */
+  externalSentBytes?:
+    | bigint
+    | undefined;
+  /** Bytes that the same received from external networks. */
+  externalReceivedBytes?: bigint | undefined;
 }
 
 export interface TenantUsage_StorageGibHoursEntry {
@@ -1603,6 +1710,7 @@ function createBaseTenantStatus(): TenantStatus {
     childCount: 0,
     kubernetesGrant: undefined,
     heldBack: undefined,
+    suspension: undefined,
   };
 }
 
@@ -1640,6 +1748,9 @@ export const TenantStatus: MessageFns<TenantStatus> = {
     }
     if (message.heldBack !== undefined) {
       HeldBack.encode(message.heldBack, writer.uint32(90).fork()).join();
+    }
+    if (message.suspension !== undefined) {
+      TenantSuspension.encode(message.suspension, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -1745,6 +1856,14 @@ export const TenantStatus: MessageFns<TenantStatus> = {
             message.heldBack = HeldBack.decode(reader, reader.uint32());
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.suspension = TenantSuspension.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1798,6 +1917,7 @@ export const TenantStatus: MessageFns<TenantStatus> = {
         : isSet(object.held_back)
         ? HeldBack.fromJSON(object.held_back)
         : undefined,
+      suspension: isSet(object.suspension) ? TenantSuspension.fromJSON(object.suspension) : undefined,
     };
   },
 
@@ -1836,6 +1956,9 @@ export const TenantStatus: MessageFns<TenantStatus> = {
     if (message.heldBack !== undefined) {
       obj.heldBack = HeldBack.toJSON(message.heldBack);
     }
+    if (message.suspension !== undefined) {
+      obj.suspension = TenantSuspension.toJSON(message.suspension);
+    }
     return obj;
   },
 
@@ -1867,6 +1990,130 @@ export const TenantStatus: MessageFns<TenantStatus> = {
     message.heldBack = (object.heldBack !== undefined && object.heldBack !== null)
       ? HeldBack.fromPartial(object.heldBack)
       : undefined;
+    message.suspension = (object.suspension !== undefined && object.suspension !== null)
+      ? TenantSuspension.fromPartial(object.suspension)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseTenantSuspension(): TenantSuspension {
+  return { tenant: "", since: undefined, reason: "", stopVms: false };
+}
+
+export const TenantSuspension: MessageFns<TenantSuspension> = {
+  encode(message: TenantSuspension, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(18).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(26).string(message.reason);
+    }
+    if (message.stopVms !== false) {
+      writer.uint32(32).bool(message.stopVms);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TenantSuspension {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTenantSuspension();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.stopVms = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TenantSuspension {
+    return {
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      since: isSet(object.since) ? fromJsonTimestamp(object.since) : undefined,
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+      stopVms: isSet(object.stopVms)
+        ? globalThis.Boolean(object.stopVms)
+        : isSet(object.stop_vms)
+        ? globalThis.Boolean(object.stop_vms)
+        : false,
+    };
+  },
+
+  toJSON(message: TenantSuspension): unknown {
+    const obj: any = {};
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
+    if (message.since !== undefined) {
+      obj.since = message.since.toISOString();
+    }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    if (message.stopVms !== false) {
+      obj.stopVms = message.stopVms;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<TenantSuspension>, I>>(base?: I): TenantSuspension {
+    return TenantSuspension.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TenantSuspension>, I>>(object: I): TenantSuspension {
+    const message = createBaseTenantSuspension();
+    message.tenant = object.tenant ?? "";
+    message.since = object.since ?? undefined;
+    message.reason = object.reason ?? "";
+    message.stopVms = object.stopVms ?? false;
     return message;
   },
 };
@@ -3595,7 +3842,14 @@ export const UpdateTenantResponse: MessageFns<UpdateTenantResponse> = {
 };
 
 function createBaseDeleteTenantRequest(): DeleteTenantRequest {
-  return { name: "", dryRun: false, force: false, expectedUid: undefined };
+  return {
+    name: "",
+    dryRun: false,
+    force: false,
+    expectedUid: undefined,
+    cascade: undefined,
+    deleteBackups: undefined,
+  };
 }
 
 export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
@@ -3611,6 +3865,12 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
     }
     if (message.expectedUid !== undefined) {
       writer.uint32(34).string(message.expectedUid);
+    }
+    if (message.cascade !== undefined) {
+      writer.uint32(40).bool(message.cascade);
+    }
+    if (message.deleteBackups !== undefined) {
+      writer.uint32(48).bool(message.deleteBackups);
     }
     return writer;
   },
@@ -3660,6 +3920,22 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
             message.expectedUid = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.cascade = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.deleteBackups = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3686,6 +3962,12 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
         : isSet(object.expected_uid)
         ? globalThis.String(object.expected_uid)
         : undefined,
+      cascade: isSet(object.cascade) ? globalThis.Boolean(object.cascade) : undefined,
+      deleteBackups: isSet(object.deleteBackups)
+        ? globalThis.Boolean(object.deleteBackups)
+        : isSet(object.delete_backups)
+        ? globalThis.Boolean(object.delete_backups)
+        : undefined,
     };
   },
 
@@ -3703,6 +3985,12 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
     if (message.expectedUid !== undefined) {
       obj.expectedUid = message.expectedUid;
     }
+    if (message.cascade !== undefined) {
+      obj.cascade = message.cascade;
+    }
+    if (message.deleteBackups !== undefined) {
+      obj.deleteBackups = message.deleteBackups;
+    }
     return obj;
   },
 
@@ -3715,18 +4003,26 @@ export const DeleteTenantRequest: MessageFns<DeleteTenantRequest> = {
     message.dryRun = object.dryRun ?? false;
     message.force = object.force ?? false;
     message.expectedUid = object.expectedUid ?? undefined;
+    message.cascade = object.cascade ?? undefined;
+    message.deleteBackups = object.deleteBackups ?? undefined;
     return message;
   },
 };
 
 function createBaseDeleteTenantResponse(): DeleteTenantResponse {
-  return { tenant: undefined };
+  return { tenant: undefined, operation: "", deletionPlan: undefined };
 }
 
 export const DeleteTenantResponse: MessageFns<DeleteTenantResponse> = {
   encode(message: DeleteTenantResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.tenant !== undefined) {
       Tenant.encode(message.tenant, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    if (message.deletionPlan !== undefined) {
+      TenantDeletionPlan.encode(message.deletionPlan, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -3752,6 +4048,22 @@ export const DeleteTenantResponse: MessageFns<DeleteTenantResponse> = {
             message.tenant = Tenant.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deletionPlan = TenantDeletionPlan.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3765,13 +4077,27 @@ export const DeleteTenantResponse: MessageFns<DeleteTenantResponse> = {
   },
 
   fromJSON(object: any): DeleteTenantResponse {
-    return { tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined };
+    return {
+      tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      deletionPlan: isSet(object.deletionPlan)
+        ? TenantDeletionPlan.fromJSON(object.deletionPlan)
+        : isSet(object.deletion_plan)
+        ? TenantDeletionPlan.fromJSON(object.deletion_plan)
+        : undefined,
+    };
   },
 
   toJSON(message: DeleteTenantResponse): unknown {
     const obj: any = {};
     if (message.tenant !== undefined) {
       obj.tenant = Tenant.toJSON(message.tenant);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.deletionPlan !== undefined) {
+      obj.deletionPlan = TenantDeletionPlan.toJSON(message.deletionPlan);
     }
     return obj;
   },
@@ -3781,6 +4107,535 @@ export const DeleteTenantResponse: MessageFns<DeleteTenantResponse> = {
   },
   fromPartial<I extends Exact<DeepPartial<DeleteTenantResponse>, I>>(object: I): DeleteTenantResponse {
     const message = createBaseDeleteTenantResponse();
+    message.tenant = (object.tenant !== undefined && object.tenant !== null)
+      ? Tenant.fromPartial(object.tenant)
+      : undefined;
+    message.operation = object.operation ?? "";
+    message.deletionPlan = (object.deletionPlan !== undefined && object.deletionPlan !== null)
+      ? TenantDeletionPlan.fromPartial(object.deletionPlan)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseTenantDeletionPlan(): TenantDeletionPlan {
+  return { resources: [], resourceCount: 0, keptBackupCount: 0 };
+}
+
+export const TenantDeletionPlan: MessageFns<TenantDeletionPlan> = {
+  encode(message: TenantDeletionPlan, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.resources) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.resourceCount !== 0) {
+      writer.uint32(16).uint32(message.resourceCount);
+    }
+    if (message.keptBackupCount !== 0) {
+      writer.uint32(24).uint32(message.keptBackupCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TenantDeletionPlan {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTenantDeletionPlan();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.resources.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.resourceCount = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.keptBackupCount = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TenantDeletionPlan {
+    return {
+      resources: globalThis.Array.isArray(object?.resources)
+        ? object.resources.map((e: any) => globalThis.String(e))
+        : [],
+      resourceCount: isSet(object.resourceCount)
+        ? globalThis.Number(object.resourceCount)
+        : isSet(object.resource_count)
+        ? globalThis.Number(object.resource_count)
+        : 0,
+      keptBackupCount: isSet(object.keptBackupCount)
+        ? globalThis.Number(object.keptBackupCount)
+        : isSet(object.kept_backup_count)
+        ? globalThis.Number(object.kept_backup_count)
+        : 0,
+    };
+  },
+
+  toJSON(message: TenantDeletionPlan): unknown {
+    const obj: any = {};
+    if (message.resources?.length) {
+      obj.resources = message.resources;
+    }
+    if (message.resourceCount !== 0) {
+      obj.resourceCount = Math.round(message.resourceCount);
+    }
+    if (message.keptBackupCount !== 0) {
+      obj.keptBackupCount = Math.round(message.keptBackupCount);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<TenantDeletionPlan>, I>>(base?: I): TenantDeletionPlan {
+    return TenantDeletionPlan.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TenantDeletionPlan>, I>>(object: I): TenantDeletionPlan {
+    const message = createBaseTenantDeletionPlan();
+    message.resources = object.resources?.map((e) => e) || [];
+    message.resourceCount = object.resourceCount ?? 0;
+    message.keptBackupCount = object.keptBackupCount ?? 0;
+    return message;
+  },
+};
+
+function createBaseSuspendTenantRequest(): SuspendTenantRequest {
+  return { name: "", reason: "", stopVms: false, dryRun: false, expectedUid: undefined };
+}
+
+export const SuspendTenantRequest: MessageFns<SuspendTenantRequest> = {
+  encode(message: SuspendTenantRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.stopVms !== false) {
+      writer.uint32(24).bool(message.stopVms);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SuspendTenantRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSuspendTenantRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stopVms = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SuspendTenantRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+      stopVms: isSet(object.stopVms)
+        ? globalThis.Boolean(object.stopVms)
+        : isSet(object.stop_vms)
+        ? globalThis.Boolean(object.stop_vms)
+        : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: SuspendTenantRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    if (message.stopVms !== false) {
+      obj.stopVms = message.stopVms;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SuspendTenantRequest>, I>>(base?: I): SuspendTenantRequest {
+    return SuspendTenantRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SuspendTenantRequest>, I>>(object: I): SuspendTenantRequest {
+    const message = createBaseSuspendTenantRequest();
+    message.name = object.name ?? "";
+    message.reason = object.reason ?? "";
+    message.stopVms = object.stopVms ?? false;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseSuspendTenantResponse(): SuspendTenantResponse {
+  return { tenant: undefined, unaffectedVms: [] };
+}
+
+export const SuspendTenantResponse: MessageFns<SuspendTenantResponse> = {
+  encode(message: SuspendTenantResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== undefined) {
+      Tenant.encode(message.tenant, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.unaffectedVms) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SuspendTenantResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSuspendTenantResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = Tenant.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.unaffectedVms.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SuspendTenantResponse {
+    return {
+      tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined,
+      unaffectedVms: globalThis.Array.isArray(object?.unaffectedVms)
+        ? object.unaffectedVms.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.unaffected_vms)
+        ? object.unaffected_vms.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: SuspendTenantResponse): unknown {
+    const obj: any = {};
+    if (message.tenant !== undefined) {
+      obj.tenant = Tenant.toJSON(message.tenant);
+    }
+    if (message.unaffectedVms?.length) {
+      obj.unaffectedVms = message.unaffectedVms;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SuspendTenantResponse>, I>>(base?: I): SuspendTenantResponse {
+    return SuspendTenantResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SuspendTenantResponse>, I>>(object: I): SuspendTenantResponse {
+    const message = createBaseSuspendTenantResponse();
+    message.tenant = (object.tenant !== undefined && object.tenant !== null)
+      ? Tenant.fromPartial(object.tenant)
+      : undefined;
+    message.unaffectedVms = object.unaffectedVms?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseResumeTenantRequest(): ResumeTenantRequest {
+  return { name: "", dryRun: false, expectedUid: undefined };
+}
+
+export const ResumeTenantRequest: MessageFns<ResumeTenantRequest> = {
+  encode(message: ResumeTenantRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(26).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResumeTenantRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResumeTenantRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ResumeTenantRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: ResumeTenantRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ResumeTenantRequest>, I>>(base?: I): ResumeTenantRequest {
+    return ResumeTenantRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ResumeTenantRequest>, I>>(object: I): ResumeTenantRequest {
+    const message = createBaseResumeTenantRequest();
+    message.name = object.name ?? "";
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseResumeTenantResponse(): ResumeTenantResponse {
+  return { tenant: undefined };
+}
+
+export const ResumeTenantResponse: MessageFns<ResumeTenantResponse> = {
+  encode(message: ResumeTenantResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== undefined) {
+      Tenant.encode(message.tenant, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResumeTenantResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResumeTenantResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = Tenant.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ResumeTenantResponse {
+    return { tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined };
+  },
+
+  toJSON(message: ResumeTenantResponse): unknown {
+    const obj: any = {};
+    if (message.tenant !== undefined) {
+      obj.tenant = Tenant.toJSON(message.tenant);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ResumeTenantResponse>, I>>(base?: I): ResumeTenantResponse {
+    return ResumeTenantResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ResumeTenantResponse>, I>>(object: I): ResumeTenantResponse {
+    const message = createBaseResumeTenantResponse();
     message.tenant = (object.tenant !== undefined && object.tenant !== null)
       ? Tenant.fromPartial(object.tenant)
       : undefined;
@@ -4209,6 +5064,12 @@ function createBaseTenantUsage(): TenantUsage {
     storageGibHours: {},
     snapshotGibHours: 0,
     deviceHours: {},
+    externalAddressHours: undefined,
+    backupGibHours: undefined,
+    sentBytes: undefined,
+    receivedBytes: undefined,
+    externalSentBytes: undefined,
+    externalReceivedBytes: undefined,
   };
 }
 
@@ -4235,6 +5096,36 @@ export const TenantUsage: MessageFns<TenantUsage> = {
     globalThis.Object.entries(message.deviceHours).forEach(([key, value]: [string, number]) => {
       TenantUsage_DeviceHoursEntry.encode({ key: key as any, value }, writer.uint32(58).fork()).join();
     });
+    if (message.externalAddressHours !== undefined) {
+      writer.uint32(65).double(message.externalAddressHours);
+    }
+    if (message.backupGibHours !== undefined) {
+      writer.uint32(73).double(message.backupGibHours);
+    }
+    if (message.sentBytes !== undefined) {
+      if (BigInt.asUintN(64, message.sentBytes) !== message.sentBytes) {
+        throw new globalThis.Error("value provided for field message.sentBytes of type uint64 too large");
+      }
+      writer.uint32(80).uint64(message.sentBytes);
+    }
+    if (message.receivedBytes !== undefined) {
+      if (BigInt.asUintN(64, message.receivedBytes) !== message.receivedBytes) {
+        throw new globalThis.Error("value provided for field message.receivedBytes of type uint64 too large");
+      }
+      writer.uint32(88).uint64(message.receivedBytes);
+    }
+    if (message.externalSentBytes !== undefined) {
+      if (BigInt.asUintN(64, message.externalSentBytes) !== message.externalSentBytes) {
+        throw new globalThis.Error("value provided for field message.externalSentBytes of type uint64 too large");
+      }
+      writer.uint32(96).uint64(message.externalSentBytes);
+    }
+    if (message.externalReceivedBytes !== undefined) {
+      if (BigInt.asUintN(64, message.externalReceivedBytes) !== message.externalReceivedBytes) {
+        throw new globalThis.Error("value provided for field message.externalReceivedBytes of type uint64 too large");
+      }
+      writer.uint32(104).uint64(message.externalReceivedBytes);
+    }
     return writer;
   },
 
@@ -4311,6 +5202,54 @@ export const TenantUsage: MessageFns<TenantUsage> = {
             if (entry7.value !== undefined) {
               message.deviceHours[entry7.key] = entry7.value;
             }
+            continue;
+          }
+          case 8: {
+            if (tag !== 65) {
+              break;
+            }
+
+            message.externalAddressHours = reader.double();
+            continue;
+          }
+          case 9: {
+            if (tag !== 73) {
+              break;
+            }
+
+            message.backupGibHours = reader.double();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.sentBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.receivedBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.externalSentBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.externalReceivedBytes = reader.uint64() as bigint;
             continue;
           }
         }
@@ -4398,6 +5337,36 @@ export const TenantUsage: MessageFns<TenantUsage> = {
           {},
         )
         : {},
+      externalAddressHours: isSet(object.externalAddressHours)
+        ? globalThis.Number(object.externalAddressHours)
+        : isSet(object.external_address_hours)
+        ? globalThis.Number(object.external_address_hours)
+        : undefined,
+      backupGibHours: isSet(object.backupGibHours)
+        ? globalThis.Number(object.backupGibHours)
+        : isSet(object.backup_gib_hours)
+        ? globalThis.Number(object.backup_gib_hours)
+        : undefined,
+      sentBytes: isSet(object.sentBytes)
+        ? BigInt(object.sentBytes)
+        : isSet(object.sent_bytes)
+        ? BigInt(object.sent_bytes)
+        : undefined,
+      receivedBytes: isSet(object.receivedBytes)
+        ? BigInt(object.receivedBytes)
+        : isSet(object.received_bytes)
+        ? BigInt(object.received_bytes)
+        : undefined,
+      externalSentBytes: isSet(object.externalSentBytes)
+        ? BigInt(object.externalSentBytes)
+        : isSet(object.external_sent_bytes)
+        ? BigInt(object.external_sent_bytes)
+        : undefined,
+      externalReceivedBytes: isSet(object.externalReceivedBytes)
+        ? BigInt(object.externalReceivedBytes)
+        : isSet(object.external_received_bytes)
+        ? BigInt(object.external_received_bytes)
+        : undefined,
     };
   },
 
@@ -4436,6 +5405,24 @@ export const TenantUsage: MessageFns<TenantUsage> = {
         });
       }
     }
+    if (message.externalAddressHours !== undefined) {
+      obj.externalAddressHours = floatToJson(message.externalAddressHours);
+    }
+    if (message.backupGibHours !== undefined) {
+      obj.backupGibHours = floatToJson(message.backupGibHours);
+    }
+    if (message.sentBytes !== undefined) {
+      obj.sentBytes = message.sentBytes.toString();
+    }
+    if (message.receivedBytes !== undefined) {
+      obj.receivedBytes = message.receivedBytes.toString();
+    }
+    if (message.externalSentBytes !== undefined) {
+      obj.externalSentBytes = message.externalSentBytes.toString();
+    }
+    if (message.externalReceivedBytes !== undefined) {
+      obj.externalReceivedBytes = message.externalReceivedBytes.toString();
+    }
     return obj;
   },
 
@@ -4467,6 +5454,21 @@ export const TenantUsage: MessageFns<TenantUsage> = {
       },
       {},
     );
+    message.externalAddressHours = object.externalAddressHours ?? undefined;
+    message.backupGibHours = object.backupGibHours ?? undefined;
+    message.sentBytes = (object.sentBytes !== undefined && object.sentBytes !== null)
+      ? BigInt(object.sentBytes)
+      : undefined;
+    message.receivedBytes = (object.receivedBytes !== undefined && object.receivedBytes !== null)
+      ? BigInt(object.receivedBytes)
+      : undefined;
+    message.externalSentBytes = (object.externalSentBytes !== undefined && object.externalSentBytes !== null)
+      ? BigInt(object.externalSentBytes)
+      : undefined;
+    message.externalReceivedBytes =
+      (object.externalReceivedBytes !== undefined && object.externalReceivedBytes !== null)
+        ? BigInt(object.externalReceivedBytes)
+        : undefined;
     return message;
   },
 };
@@ -4704,7 +5706,11 @@ export const TenantServiceService = {
       Buffer.from(UpdateTenantResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateTenantResponse => UpdateTenantResponse.decode(value),
   },
-  /** Deletes a tenant; FAILED_PRECONDITION for the root, and while it has children or owns anything. */
+  /**
+   * Deletes a tenant; FAILED_PRECONDITION for the root, and while it has children or owns anything.
+   * With cascade, FAILED_PRECONDITION if a resource is protected, managed by Kubernetes or used by
+   * another owner.
+   */
   deleteTenant: {
     path: "/keelson.v1.TenantService/DeleteTenant" as const,
     requestStream: false as const,
@@ -4714,6 +5720,31 @@ export const TenantServiceService = {
     responseSerialize: (value: DeleteTenantResponse): Buffer =>
       Buffer.from(DeleteTenantResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteTenantResponse => DeleteTenantResponse.decode(value),
+  },
+  /**
+   * Suspends a tenant and its descendants, or replaces the settings of its suspension.
+   * FAILED_PRECONDITION for the root.
+   */
+  suspendTenant: {
+    path: "/keelson.v1.TenantService/SuspendTenant" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SuspendTenantRequest): Buffer => Buffer.from(SuspendTenantRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SuspendTenantRequest => SuspendTenantRequest.decode(value),
+    responseSerialize: (value: SuspendTenantResponse): Buffer =>
+      Buffer.from(SuspendTenantResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SuspendTenantResponse => SuspendTenantResponse.decode(value),
+  },
+  /** Ends a tenant's own suspension. FAILED_PRECONDITION if only an ancestor is suspended. */
+  resumeTenant: {
+    path: "/keelson.v1.TenantService/ResumeTenant" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ResumeTenantRequest): Buffer => Buffer.from(ResumeTenantRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ResumeTenantRequest => ResumeTenantRequest.decode(value),
+    responseSerialize: (value: ResumeTenantResponse): Buffer =>
+      Buffer.from(ResumeTenantResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ResumeTenantResponse => ResumeTenantResponse.decode(value),
   },
   /**
    * Grants part of a tenant's quota to its Kubernetes namespace, or returns it. The Kubernetes
@@ -4756,8 +5787,19 @@ export interface TenantServiceServer extends UntypedServiceImplementation {
   watchTenants: handleServerStreamingCall<WatchTenantsRequest, WatchTenantsResponse>;
   /** Changes labels and spec. A quota below current usage removes nothing, but blocks new resources. */
   updateTenant: handleUnaryCall<UpdateTenantRequest, UpdateTenantResponse>;
-  /** Deletes a tenant; FAILED_PRECONDITION for the root, and while it has children or owns anything. */
+  /**
+   * Deletes a tenant; FAILED_PRECONDITION for the root, and while it has children or owns anything.
+   * With cascade, FAILED_PRECONDITION if a resource is protected, managed by Kubernetes or used by
+   * another owner.
+   */
   deleteTenant: handleUnaryCall<DeleteTenantRequest, DeleteTenantResponse>;
+  /**
+   * Suspends a tenant and its descendants, or replaces the settings of its suspension.
+   * FAILED_PRECONDITION for the root.
+   */
+  suspendTenant: handleUnaryCall<SuspendTenantRequest, SuspendTenantResponse>;
+  /** Ends a tenant's own suspension. FAILED_PRECONDITION if only an ancestor is suspended. */
+  resumeTenant: handleUnaryCall<ResumeTenantRequest, ResumeTenantResponse>;
   /**
    * Grants part of a tenant's quota to its Kubernetes namespace, or returns it. The Kubernetes
    * layer calls this whenever a ResourceQuota changes.
@@ -4845,7 +5887,11 @@ export interface TenantServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateTenantResponse) => void,
   ): ClientUnaryCall;
-  /** Deletes a tenant; FAILED_PRECONDITION for the root, and while it has children or owns anything. */
+  /**
+   * Deletes a tenant; FAILED_PRECONDITION for the root, and while it has children or owns anything.
+   * With cascade, FAILED_PRECONDITION if a resource is protected, managed by Kubernetes or used by
+   * another owner.
+   */
   deleteTenant(
     request: DeleteTenantRequest,
     callback: (error: ServiceError | null, response: DeleteTenantResponse) => void,
@@ -4860,6 +5906,41 @@ export interface TenantServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteTenantResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Suspends a tenant and its descendants, or replaces the settings of its suspension.
+   * FAILED_PRECONDITION for the root.
+   */
+  suspendTenant(
+    request: SuspendTenantRequest,
+    callback: (error: ServiceError | null, response: SuspendTenantResponse) => void,
+  ): ClientUnaryCall;
+  suspendTenant(
+    request: SuspendTenantRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SuspendTenantResponse) => void,
+  ): ClientUnaryCall;
+  suspendTenant(
+    request: SuspendTenantRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SuspendTenantResponse) => void,
+  ): ClientUnaryCall;
+  /** Ends a tenant's own suspension. FAILED_PRECONDITION if only an ancestor is suspended. */
+  resumeTenant(
+    request: ResumeTenantRequest,
+    callback: (error: ServiceError | null, response: ResumeTenantResponse) => void,
+  ): ClientUnaryCall;
+  resumeTenant(
+    request: ResumeTenantRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ResumeTenantResponse) => void,
+  ): ClientUnaryCall;
+  resumeTenant(
+    request: ResumeTenantRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ResumeTenantResponse) => void,
   ): ClientUnaryCall;
   /**
    * Grants part of a tenant's quota to its Kubernetes namespace, or returns it. The Kubernetes

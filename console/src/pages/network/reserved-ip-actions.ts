@@ -1,0 +1,78 @@
+/** Defines the dialogs that reserve, assign and release floating IPs. */
+import type { FloatingIp } from '@keelson/shared/model'
+import {
+  createFloatingIp,
+  deleteFloatingIp,
+  type GetFloatingIpResponse,
+  getFloatingIp,
+  updateFloatingIp,
+} from '@keelson/shared/web'
+import {
+  type Action,
+  createAction,
+  deleteAction,
+  editAction,
+  type Managed,
+  type ResourceForm,
+} from '../../actions/index.ts'
+import { type Field, isExternal, networkOptions, useVmOptions } from '../../forms/index.ts'
+
+const IMMUTABLE_FIELDS: readonly Field[] = [
+  {
+    name: 'network',
+    label: 'External network',
+    kind: 'choice',
+    required: true,
+    useOptions: networkOptions(isExternal),
+  },
+  {
+    name: 'address',
+    label: 'Address',
+    kind: 'text',
+    placeholder: 'Next free address',
+    hint: "To keep a VM's current floating IP, enter it and choose that VM.",
+    errorPattern: /^spec\.address/,
+  },
+]
+
+const FORM: ResourceForm<FloatingIp, GetFloatingIpResponse> = {
+  kind: 'FloatingIp',
+  noun: 'floating IP',
+  command: 'floating-ip',
+  get: getFloatingIp,
+  create: createFloatingIp,
+  update: updateFloatingIp,
+  rowOf: ({ floatingIp }) => floatingIp,
+  fieldsOf: (current) => [
+    ...(current ? [] : IMMUTABLE_FIELDS),
+    {
+      name: 'vm',
+      label: 'VM',
+      kind: 'choice',
+      placeholder: 'None',
+      initial: current?.spec.virtualMachine ?? '',
+      useOptions: useVmOptions,
+    },
+  ],
+  specOf: ({ address, network, vm = '' }, current) => ({
+    ...(current?.spec ?? { network, address }),
+    virtualMachine: vm,
+  }),
+  describe({ spec, status: { address, message } }) {
+    if (message) return `${address} is unreachable: ${message}`
+    return `${address} reaches ${spec.virtualMachine || 'no VM'}`
+  },
+}
+
+/** Reserves a floating IP. */
+export const RESERVE_IP: Action<Managed> = { ...createAction(FORM), title: 'Reserve floating IP' }
+
+/** Actions on reserved floating IPs. */
+export const RESERVED_IP_ACTIONS: readonly Action<FloatingIp>[] = [
+  { ...editAction(FORM), title: 'Assign' },
+  deleteAction(
+    'floating-ip',
+    deleteFloatingIp,
+    ({ status }: FloatingIp) => `releases ${status.address}`,
+  ),
+]

@@ -1,0 +1,115 @@
+/** Finds what keeps a cascading deletion from starting, or pauses it before its next step. */
+import { isWithin, type ObjectMeta } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import type { Item } from './inventory.ts'
+
+/** A resource that must not be deleted now. Only the remedy may name other owners' resources. */
+export interface Blocker {
+  readonly problem: string
+  readonly remedy: string
+  readonly isProtected?: true
+}
+
+interface Owned {
+  readonly meta: ObjectMeta
+}
+
+/** At most one for each item. */
+export function blockersOf(
+  state: StateView,
+  tenant: string,
+  items: readonly Item[],
+  force: boolean,
+): readonly Blocker[] {
+  return items
+    .filter(({ meta }) => meta.deletionRequestedAt === undefined)
+    .flatMap(
+      (item) =>
+        protection(state, item) ??
+        (force ? undefined : kubernetesOwner(item)) ??
+        foreignUser(state, tenant, item) ??
+        attachment(state, item) ??
+        runningBackup(state, item) ??
+        [],
+    )
+}
+
+function protection(state: StateView, { kind, meta, subject }: Item): Blocker | undefined {
+  if (kind !== 'volume' && kind !== 'virtualMachine') return undefined
+  if (!state.table(kind).get(meta.name)!.spec.deletionProtection) return undefined
+  return {
+    problem: `${subject} has deletion protection`,
+    remedy: `keelson ${kind === 'volume' ? 'volume' : 'vm'} unprotect ${meta.name}`,
+    isProtected: true,
+  }
+}
+
+function kubernetesOwner({ meta: { kubernetes }, subject }: Item): Blocker | undefined {
+  if (!kubernetes) return undefined
+  return {
+    problem: `${subject} is managed by Kubernetes`,
+    remedy: `delete ${kubernetes.kind} "${kubernetes.name}" there, or use --force if that cluster no longer exists`,
+  }
+}
+
+function foreignUser(state: StateView, tenant: string, item: Item): Blocker | undefined {
+  for (const [noun, users] of Object.entries(usersOf(state, item))) {
+    const user = users.find(({ meta }) => !isWithin(meta.tenant ?? '', tenant))
+    if (user)
+      return {
+        problem: `${item.subject} is used by another owner`,
+        remedy: `remove it from ${noun}/${user.meta.name}`,
+      }
+  }
+  return undefined
+}
+
+/** The resources that depend on an item, by noun. */
+function usersOf(
+  state: StateView,
+  { kind, meta: { name } }: Item,
+): Readonly<Record<string, readonly Owned[]>> {
+  const vms = (names: Iterable<string>): Owned[] =>
+    [...names].flatMap((vm) => state.virtualMachines.get(vm) ?? [])
+  if (kind === 'volume') return { vm: vms(state.nodeIndex.vmsOf(name)) }
+  if (kind === 'securityGroup')
+    return {
+      'security-group': [...state.table(kind).values()].filter(({ spec }) =>
+        spec.rules.some(({ groups }) => groups.includes(name)),
+      ),
+    }
+  if (kind !== 'network') return {}
+  return {
+    vm: vms([...state.plugged.of(name).ports.values()].map(({ machine }) => machine)),
+    router: [...state.table('router').values()].filter(
+      ({ spec, status }) =>
+        status.phase !== 'Deleting' &&
+        (spec.networks.includes(name) || spec.exit?.network === name),
+    ),
+    'floating-ip': [...state.table('floatingIp').values()].filter(
+      ({ spec }) => spec.network === name,
+    ),
+  }
+}
+
+/** A volume that is attached without a VM may be mounted on the node. */
+function attachment(
+  state: StateView,
+  { kind, meta: { name }, subject }: Item,
+): Blocker | undefined {
+  if (kind !== 'volume' || state.nodeIndex.vmsOf(name).size > 0) return undefined
+  const { attachments = [] } = state.volumes.get(name)!.status
+  if (!attachments.some(({ node }) => isOnline(state, node))) return undefined
+  return { problem: `${subject} is attached`, remedy: `keelson volume detach ${name}` }
+}
+
+/** Deleting the source would fail what may be the tenant's final backup. */
+function runningBackup(state: StateView, { kind, subject }: Item): Blocker | undefined {
+  const operation = kind === 'dataBackup' && state.runningOperation('BackupCreate', subject)
+  if (!operation) return undefined
+  return {
+    problem: `${subject} is not complete`,
+    remedy: `wait for it, or run: keelson operation cancel ${operation.meta.name}`,
+  }
+}

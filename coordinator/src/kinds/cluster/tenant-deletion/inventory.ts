@@ -1,0 +1,78 @@
+/** Lists what a tenant and its descendants own, in order of deletion. */
+import { isWithin, type ObjectMeta, type TenantDeletionPlan } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import type { NamedKind, ReadRecord } from '../../common/tenancy.ts'
+import { type DeletableKind, deletableKinds } from './owned-kinds.ts'
+
+/**
+ * A wave starts when the one before is gone, so no VM outlives its firewall, and a deletion that is
+ * cancelled early has not touched the backups.
+ */
+const WAVES: Partial<Record<NamedKind, number>> = {
+  schedule: 0,
+  virtualMachine: 0,
+  dataBackup: 2,
+  tenant: 3,
+}
+const DEFAULT_WAVE = 1
+
+/** A resource to delete. */
+export interface Item {
+  readonly kind: NamedKind
+  readonly meta: ObjectMeta
+  readonly subject: string
+  readonly wave: number
+}
+
+const MAX_LISTED = 1_000
+
+/** Everything that is left. Children precede their parents, so the tenant itself is last. */
+export function inventoryOf(state: StateView, tenant: string): readonly Item[] {
+  const owned = deletableKinds().flatMap((kind) => itemsOf(state, tenant, kind))
+  const table = state.table('tenant')
+  const tenants = table
+    .sortedIds()
+    .filter((name) => isWithin(name, tenant))
+    .reverse()
+    .map((name) => itemOf('tenant', 'tenant', table.get(name)!.meta))
+  return [...owned, ...tenants].sort((a, b) => a.wave - b.wave)
+}
+
+function itemsOf(state: StateView, tenant: string, { kind, noun, tenancy }: DeletableKind): Item[] {
+  const read: ReadRecord = (other, id) => state.table(other).get(id)
+  return state
+    .table(kind)
+    .sortedIds()
+    .flatMap((id) => {
+      const record = read(kind, id)!
+      const owner = record.meta.tenant ?? tenancy.ownerOf?.(record, read) ?? ''
+      return isWithin(owner, tenant) && !tenancy.isInternal?.(id)
+        ? itemOf(kind, noun, record.meta)
+        : []
+    })
+}
+
+function itemOf(kind: NamedKind, noun: string, meta: ObjectMeta): Item {
+  return { kind, meta, subject: `${noun}/${meta.name}`, wave: WAVES[kind] ?? DEFAULT_WAVE }
+}
+
+/** Whether the item is a backup with data that nobody has asked to delete. */
+export function isKept(state: StateView, { kind, meta }: Item, deleteBackups: boolean): boolean {
+  if (kind !== 'dataBackup' || deleteBackups || meta.deletionRequestedAt !== undefined) return false
+  return state.table(kind).get(meta.name)!.hasData
+}
+
+/** What a cascading deletion would remove now. */
+export function planTenantDeletion(
+  state: StateView,
+  tenant: string,
+  deleteBackups: boolean,
+): TenantDeletionPlan {
+  const all = inventoryOf(state, tenant)
+  const deleted = all.filter((item) => !isKept(state, item, deleteBackups))
+  return {
+    resources: deleted.slice(0, MAX_LISTED).map(({ subject }) => subject),
+    resourceCount: deleted.length,
+    keptBackupCount: all.length - deleted.length,
+  }
+}

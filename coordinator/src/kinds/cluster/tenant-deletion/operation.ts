@@ -1,0 +1,199 @@
+/** Starts and runs a cascading deletion. Each step works from what is left, so none is repeated. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { isWithin, plural, ROOT_TENANT, subjectName } from '@keelson/shared/model'
+import {
+  keepWaiting,
+  type OperationType,
+  recordProgress,
+  type StepResult,
+  startOperation,
+  type Wait,
+} from '../../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type RecordTypes,
+  type Stamp,
+  type StateView,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { includeDecision } from '../../common/compose.ts'
+import { refuseStillDeleting } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { findTenant } from '../tenant/tenant.ts'
+import { type Blocker, blockersOf } from './blockers.ts'
+import { decideDeleteItem } from './delete-item.ts'
+import { type Item, inventoryOf } from './inventory.ts'
+
+type TenantRecord = RecordTypes['tenant']
+
+const MAX_SHOWN = 20
+/** Resources whose nodes one step looks up. */
+const MAX_AWAITED = 100
+/** Leaves space in the transaction for usage records and former names. */
+const MAX_WRITES = 60
+/** For decisions that are made only to learn their refusal. */
+const PROBE: Stamp = { now: 0, actor: 'controller/operations', uid: '' }
+
+/** Deletes nothing unless everything may be deleted. A repeated request joins the operation. */
+export function decideDeleteTenantTree(
+  state: StateView,
+  { deleteBackups, force, name, stamp }: CommandOf<'DeleteTenantTree'>,
+): Decision {
+  if (name === ROOT_TENANT) refusePrecondition('the root tenant cannot be deleted')
+  const tenant = findTenant(state, name)
+  const draft = createDraft(state, stamp)
+  const subject = `tenant/${name}`
+  const running = state.runningOperation('TenantDelete', subject)?.meta.name
+  if (running !== undefined) {
+    if (tenant.deletion?.deleteBackups !== deleteBackups || tenant.deletion.force !== force)
+      refusePrecondition(
+        `tenant "${name}" is being deleted with other options`,
+        `to change them, first run: keelson operation cancel ${running}`,
+      )
+    return draft.decision({ name, operation: running })
+  }
+  for (const [other, { deletion }] of state.table('tenant').entries())
+    if (deletion && (isWithin(name, other) || isWithin(other, name)))
+      refuseStillDeleting('tenant', other)
+  const items = inventoryOf(state, name)
+  refuseBlocked(name, blockersOf(state, name, items, force))
+  draft.put('tenant', name, {
+    ...tenant,
+    meta: { ...tenant.meta, deletionRequestedAt: stamp.now },
+    deletion: { deleteBackups, force, total: items.length },
+  })
+  const message = `its backups are ${deleteBackups ? 'deleted too' : 'kept'}`
+  draft.event('Normal', 'TenantDeleting', subject, message)
+  return draft.decision({
+    name,
+    operation: startOperation(draft, 'TenantDelete', subject, message),
+  })
+}
+
+function refuseBlocked(name: string, blockers: readonly Blocker[]): void {
+  const [first] = blockers
+  if (!first) return
+  const more = blockers.length > 1 ? ` (and ${blockers.length - 1} more)` : ''
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `tenant "${name}" cannot be deleted: ${first.problem}${more}`,
+    {
+      reason: blockers.some(({ isProtected }) => isProtected) ? 'protected' : 'in-use',
+      details: blockers.slice(0, MAX_SHOWN).map(({ problem, remedy }) => `${problem}: ${remedy}`),
+    },
+  )
+}
+
+/** The operation. It never gives up on a node, which may still run a VM or hold its data. */
+export const tenantDelete: OperationType<TenantRecord, 'Deleting'> = {
+  kind: 'TenantDelete',
+  find: (draft, operation) => draft.get('tenant', subjectName(operation)),
+  put: (draft, tenant) => draft.put('tenant', tenant.meta.name, tenant),
+  stageOf: () => 'Deleting',
+  stages: { Deleting: { Succeeded: finish, Cancelled: cancel } },
+  claims: () => [],
+  waitingFor,
+  onNodeLost: { Deleting: keepWaiting },
+  advance(draft, tenant, operation) {
+    const { force, total } = tenant.deletion!
+    const items = inventoryOf(draft.state, tenant.meta.name)
+    if (blockersOf(draft.state, tenant.meta.name, items, force).length === 0)
+      deleteItems(draft, tenant, currentWave(items).filter(isUntouched))
+    recordProgress(draft, operation.meta.name, {
+      message: `${plural(items.length, 'resource')} left`,
+      progressPercent: Math.floor(100 * (1 - items.length / total)),
+    })
+  },
+}
+
+const isUntouched = ({ meta }: Item): boolean => meta.deletionRequestedAt === undefined
+
+function currentWave(items: readonly Item[]): readonly Item[] {
+  return items.filter(({ wave }) => wave === items[0]!.wave)
+}
+
+function finish(draft: Draft, tenant: TenantRecord): StepResult<TenantRecord> {
+  const items = inventoryOf(draft.state, tenant.meta.name)
+  if (items.length === 1) deleteItems(draft, tenant, items)
+  return draft.get('tenant', tenant.meta.name) ? undefined : [tenant, 'deleted']
+}
+
+function cancel(
+  _: Draft,
+  { deletion: _deletion, ...tenant }: TenantRecord,
+): StepResult<TenantRecord> {
+  const { deletionRequestedAt: _requestedAt, ...meta } = tenant.meta
+  return [{ ...tenant, meta }]
+}
+
+/** Deletes as many as fit in the transaction. A refused one is tried again in the next step. */
+function deleteItems(draft: Draft, tenant: TenantRecord, items: readonly Item[]): void {
+  let written = 0
+  for (const item of items) {
+    if (!draft.get(item.kind, item.meta.name)) continue
+    const alone = tryDelete(draft.state, draft.stamp, tenant, item)
+    if (alone instanceof KeelsonError) continue
+    if (written > 0 && written + alone.writes.length > MAX_WRITES) return
+    written += alone.writes.length
+    // Decided again, because the deletions before it may have changed the same records.
+    includeDecision(draft, (state) => {
+      const result = tryDelete(state, draft.stamp, tenant, item)
+      return result instanceof KeelsonError ? { ...alone, writes: [] } : result
+    })
+  }
+}
+
+function tryDelete(
+  state: StateView,
+  stamp: Stamp,
+  tenant: TenantRecord,
+  item: Item,
+): Decision | KeelsonError {
+  try {
+    return decideDeleteItem(state, stamp, item, tenant.deletion!)
+  } catch (error) {
+    if (error instanceof KeelsonError) return error
+    throw error
+  }
+}
+
+function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
+  const { name } = tenant.meta
+  const items = inventoryOf(state, name)
+  const [blocker] = blockersOf(state, name, items, tenant.deletion!.force)
+  if (blocker)
+    return [{ reason: `an administrator, because ${blocker.problem}`, remedy: blocker.remedy }]
+  const wave = currentWave(items)
+  const deleting = wave.filter((item) => item.kind !== 'tenant' && !isUntouched(item))
+  if (deleting.length > 0)
+    return deleting.slice(0, MAX_AWAITED).flatMap((item) => waitsForNodes(state, item))
+  const refusal = tryDelete(state, PROBE, tenant, wave[0]!)
+  if (!(refusal instanceof KeelsonError)) return []
+  const remedy = [refusal.message, ...refusal.details].join('; ')
+  return [{ reason: `the deletion of ${wave[0]!.subject}`, remedy }]
+}
+
+function waitsForNodes(state: StateView, item: Item): readonly Wait[] {
+  const reason = `the deletion of ${item.subject}`
+  const nodes = nodesOf(state, item)
+  return nodes.length > 0 ? nodes.map((node) => ({ reason, node })) : [{ reason }]
+}
+
+/** The nodes that have to confirm the deletion of an item. */
+function nodesOf(state: StateView, { kind, meta: { name, uid } }: Item): readonly string[] {
+  if (kind === 'volume' || kind === 'snapshot')
+    return state
+      .table(kind)
+      .get(name)!
+      .status.replicas.map(({ node }) => node)
+  if (kind === 'image')
+    return state
+      .table(kind)
+      .get(name)!
+      .status.copies.flatMap(({ volume }) => state.volumes.get(volume)?.status.replicas ?? [])
+      .map(({ node }) => node)
+  return [...state.table('hostItem').values()]
+    .filter((one) => one.uid === uid)
+    .map(({ node }) => node)
+}

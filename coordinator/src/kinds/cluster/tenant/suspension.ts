@@ -1,0 +1,80 @@
+/** Suspends and resumes tenants, and refuses writes that a suspension or deletion excludes. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { type ObjectMeta, ROOT_TENANT, sameData, type VirtualMachine } from '@keelson/shared/model'
+import {
+  createDraft,
+  deletingTenantOf,
+  type StateView,
+  suspensionOf,
+  type Write,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refuseStillDeleting } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { refuseField } from '../../common/rules.ts'
+import { findTenant } from './tenant.ts'
+
+const MAX_REASON_LENGTH = 200
+
+/** The suspension is not part of the spec, so applying a manifest cannot end it. */
+export function decideSuspendTenant(
+  state: StateView,
+  { name, reason, stamp, stopVms }: CommandOf<'SuspendTenant'>,
+): Decision {
+  if (reason.length > MAX_REASON_LENGTH || /\p{Cc}/u.test(reason))
+    refuseField('reason', `must be one line of at most ${MAX_REASON_LENGTH} characters`)
+  if (name === ROOT_TENANT) refusePrecondition('the root tenant cannot be suspended')
+  const tenant = findTenant(state, name)
+  const before = tenant.status.suspension
+  const suspension = { tenant: name, since: before?.since ?? stamp.now, reason, stopVms }
+  const draft = createDraft(state, stamp)
+  if (sameData(suspension, before)) return draft.decision({ name })
+  draft.put('tenant', name, { ...tenant, status: { ...tenant.status, suspension } })
+  const message = `${stopVms ? 'VMs stop' : 'VMs keep running'}${reason && `: ${reason}`}`
+  draft.event('Normal', 'TenantSuspended', `tenant/${name}`, message)
+  return draft.decision({ name })
+}
+
+/** Ends the tenant's own suspension, and leaves those of its descendants. */
+export function decideResumeTenant(
+  state: StateView,
+  { name, stamp }: CommandOf<'ResumeTenant'>,
+): Decision {
+  const tenant = findTenant(state, name)
+  const draft = createDraft(state, stamp)
+  const suspended = suspensionOf(state, name)?.tenant
+  if (suspended === undefined) return draft.decision({ name })
+  if (suspended !== name)
+    refusePrecondition(
+      `tenant "${name}" is suspended with its ancestor "${suspended}"`,
+      `keelson tenant resume ${suspended}`,
+    )
+  const { suspension: _, ...status } = tenant.status
+  draft.put('tenant', name, { ...tenant, status })
+  draft.event('Normal', 'TenantResumed', `tenant/${name}`, 'its suspension has ended')
+  return draft.decision({ name })
+}
+
+/** For any caller: nothing is created in a tenant that is being deleted, and no held VM starts. */
+export function enforceTenantState(state: StateView, writes: readonly Write[]): void {
+  for (const { id, kind, value } of writes) {
+    if (value === undefined) continue
+    if (kind === 'virtualMachine') refuseHeldStart(state, value)
+    if (kind === 'operation' || state.table(kind).has(id)) continue
+    const { meta } = value as { readonly meta?: ObjectMeta }
+    const deleting = deletingTenantOf(state, kind === 'tenant' ? id : meta?.tenant)
+    if (deleting !== undefined) refuseStillDeleting('tenant', deleting)
+  }
+}
+
+function refuseHeldStart(state: StateView, { meta, status }: VirtualMachine): void {
+  const suspension = suspensionOf(state, meta.tenant)
+  if (!suspension?.stopVms || meta.kubernetes) return
+  const { node = '', starts = 0 } = state.virtualMachines.get(meta.name)?.status ?? {}
+  if ((node === '' && status.node !== '') || (status.starts ?? 0) > starts)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `VM "${meta.name}" cannot start: tenant "${suspension.tenant}" is suspended`,
+      { reason: 'suspended', details: [`keelson tenant resume ${suspension.tenant}`] },
+    )
+}
