@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { createFeed } from '../store/commit/feed.ts'
 import { startEtcd, type TestEtcd } from '../store/etcd/fixture.ts'
 import {
   createEtcdClient,
@@ -44,6 +45,25 @@ it('leaves a cluster alone when a newer version has written the backup', async (
   )
   await expect(restoring).rejects.toMatchObject({ reason: 'newer-records' })
   expect(await readdir(dataDirectory)).toEqual(['store'])
+})
+
+it('makes watches list again after a restore, and after a second one of the same backup', async () => {
+  const [dataDirectory, file] = [join(root, 'restored'), join(root, 'old.backup')]
+  const lost = createMemoryStore()
+  await put(lost, 'volume/a')
+  await writeBackup(lost, file, systemClock)
+  for (const name of 'bcde') await put(lost, `volume/${name}`)
+  let seen = lost.revision
+  for (let round = 0; round < 2; round++) {
+    await restoreClusterStore({ command: 'restore', dataDirectory, file }, () => undefined)
+    const store = await openLmdbStore({ directory: join(dataDirectory, 'store'), create: false })
+    const feed = createFeed(store.revision, 10)
+    feed.publish({ revision: seen + 1, changes: [] })
+    const resumed = feed.follow(seen, new AbortController().signal)
+    await expect(resumed.next()).rejects.toMatchObject({ code: 'OUT_OF_RANGE' })
+    seen = store.revision
+    await store.close()
+  }
 })
 
 it('moves a cluster into etcd and back, and leaves none behind that could be used', async () => {

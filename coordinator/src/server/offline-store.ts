@@ -156,6 +156,13 @@ const isUsable = (store: Store) =>
     },
   )
 
+/**
+ * Clients may hold revisions from after the backup, or from an earlier restore of it. No cluster
+ * averages one transaction per millisecond, so the time exceeds them all: their watches must list
+ * again, and their conditional updates fail.
+ */
+const unusedRevision = (): number => systemClock.now()
+
 async function intoDirectory(
   file: string,
   data: DataDirectory,
@@ -167,7 +174,7 @@ async function intoDirectory(
   if (aside) tell(`the previous store is kept at ${aside}`)
   const store = await openLmdbStore({ directory: data.storePath })
   try {
-    const info = await restoreBackup(file, store, { edit })
+    const info = await restoreBackup(file, store, { edit, minRevision: unusedRevision() })
     tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
   } finally {
     // The thread of an open store would keep the process alive.
@@ -189,7 +196,11 @@ async function intoEtcd(
     await writeBackup(store, aside, systemClock)
     tell(`the previous store is kept at ${aside}`)
   }
-  const info = await restoreBackup(file, store, { replace: true, edit })
+  const info = await restoreBackup(file, store, {
+    replace: true,
+    edit,
+    minRevision: unusedRevision(),
+  })
   tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
 }
 

@@ -140,6 +140,8 @@ export async function verifyBackup(
 /** How a backup is restored. */
 export interface RestoreOptions {
   readonly replace?: boolean
+  /** The store's revisions continue from here, or after the backup's if that is later. */
+  readonly minRevision?: number
   /** Returns the text to store for a record. */
   readonly edit?: ((key: string, value: string) => string) | undefined
 }
@@ -153,7 +155,7 @@ export interface RestoreOptions {
 export async function restoreBackup(
   path: string,
   store: Store,
-  { replace = false, edit }: RestoreOptions = {},
+  { replace = false, edit, minRevision }: RestoreOptions = {},
 ): Promise<BackupInfo> {
   const info = await verifyBackup(path)
   const present: string[] = []
@@ -164,6 +166,7 @@ export async function restoreBackup(
   await store.commit({
     guards: replace ? [] : [{ key: CLOSED_KEY, modRevision: 0 }],
     operations: [{ type: 'put', key: CLOSED_KEY, value: why }],
+    minRevision: minRevision === undefined ? 0 : Math.max(minRevision, info.clusterRevision + 1),
   })
   const old = present.filter((key) => key !== CLOSED_KEY)
   await commitAll(

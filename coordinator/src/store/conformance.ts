@@ -387,7 +387,23 @@ function describeLimits({ store }: Use): void {
   })
 }
 
-function describeBackups({ store }: Use, open: () => Promise<StoreFixture>): void {
+function describeBackups({ reopen, store }: Use, open: () => Promise<StoreFixture>): void {
+  it('can skip revisions for a restore, but never go back', async () => {
+    const far = 2 ** 41
+    const revisions = await Promise.all(
+      [0, far, 5].map((minRevision) =>
+        store().commit({ ...writes(put(`k${minRevision}`, '')), minRevision }),
+      ),
+    )
+    expect(revisions.slice(1)).toEqual([far, far + 1])
+    const watch = store()
+      .watch('', far + 1, new AbortController().signal)
+      [Symbol.asyncIterator]()
+    expect((await watch.next()).value).toMatchObject([{ key: 'k5', revision: far + 1 }])
+    await watch.return?.()
+    expect(await (await reopen()).commit(writes(put('next', '')))).toBe(far + 2)
+  })
+
   it('hold everything and restore it into another store', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))
     const path = join(directory, 'backup.jsonl')

@@ -95,7 +95,10 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
     }
     if (outcome.revision > revision) {
       revision = outcome.revision
-      history.append(changesOf(transaction, outcome.revision, outcome.idle))
+      history.append(
+        changesOf(transaction, outcome.revision, outcome.idle),
+        transaction.minRevision,
+      )
     }
     resolve(outcome.revision)
   }

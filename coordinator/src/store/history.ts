@@ -17,8 +17,8 @@ export interface HistoryLimits {
 /** Changes from `compactedRevision` + 1 up to the newest. */
 export interface History {
   readonly compactedRevision: number
-  /** Adds the effects of the revision after the newest and wakes the watchers. */
-  append(changes: readonly Change[]): void
+  /** Adds the effects of the next revision, which is at least `minRevision`, and wakes the watchers. */
+  append(changes: readonly Change[], minRevision?: number): void
   /** See `Store.compact`. */
   compact(revision: number): void
   /** See `Store.watch`. */
@@ -97,7 +97,11 @@ export function createHistory(revision: number, limits: HistoryLimits = {}): His
     get compactedRevision() {
       return compacted
     },
-    append(changes) {
+    append(changes, minRevision = 0) {
+      if (minRevision > newest() + 1) {
+        while (compacted < newest()) dropOldest()
+        compacted = minRevision - 1
+      }
       const revision = newest() + 1
       for (const change of changes) assert(change.revision === revision, 'revisions have no gaps')
       transactions.push(changes)

@@ -11,6 +11,7 @@ import {
   checkKey,
   checkPrefix,
   type KeyValue,
+  nextRevision,
   type Page,
   type Store,
   type Transaction,
@@ -174,13 +175,14 @@ function sortedUnder(disk: MemoryDisk, prefix: string): KeyValue[] {
   return records.sort((a, b) => (a.key < b.key ? -1 : 1))
 }
 
-function apply(disk: MemoryDisk, { guards, operations }: Transaction): TransactionOutcome {
+function apply(disk: MemoryDisk, transaction: Transaction): TransactionOutcome {
+  const { guards, operations } = transaction
   for (const [index, guard] of guards.entries()) {
     const modRevision = disk.records.get(guard.key)?.modRevision ?? 0
     if (modRevision !== guard.modRevision) return { type: 'conflict', guard: index, modRevision }
   }
   const idle: number[] = []
-  const revision = disk.revision + 1
+  const revision = nextRevision(disk.revision, transaction)
   for (const [index, operation] of operations.entries()) {
     const { key } = operation
     if (operation.type === 'put')

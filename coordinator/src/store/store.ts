@@ -46,6 +46,13 @@ export type Operation =
 export interface Transaction {
   readonly guards: readonly Guard[]
   readonly operations: readonly Operation[]
+  /** Skips ahead to this revision, as a restore does. Earlier changes may become unwatchable. */
+  readonly minRevision?: number
+}
+
+/** The revision of a transaction that changes something in a store that is at `revision`. */
+export function nextRevision(revision: number, { minRevision = 0 }: Transaction): number {
+  return Math.max(revision + 1, minRevision)
 }
 
 /** One effect of a committed transaction. */

@@ -6,7 +6,14 @@ import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService, type RangeResponse, type TxnRequest } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import { createGroupCommit, type TransactionOutcome } from '../group-commit.ts'
-import { checkKey, checkPrefix, type Page, type Store, type Transaction } from '../store.ts'
+import {
+  checkKey,
+  checkPrefix,
+  nextRevision,
+  type Page,
+  type Store,
+  type Transaction,
+} from '../store.ts'
 import { type EtcdClient, isTransientEtcdError } from './client.ts'
 import { readMembership } from './members.ts'
 import {
@@ -76,13 +83,16 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
   async function write(group: readonly Transaction[]): Promise<readonly TransactionOutcome[]> {
     const known = needsReadFirst(group[0]!) ? await look(group[0]!) : undefined
     if (known) return [known]
-    const first = writer.revision + 1
+    let { revision } = writer
     const { next, request } = encodeBatchRequest(layout, group, writer, `${own}/${++requests}`)
     const found = await send(request)
     // An earlier try whose answer was lost had its effect.
     if (found && found.mark !== next.mark) throw takenOver(client)
     writer = next
-    return group.map((_, index) => ({ type: 'committed', revision: first + index, idle: [] }))
+    return group.map((transaction) => {
+      revision = nextRevision(revision, transaction)
+      return { type: 'committed', revision, idle: [] }
+    })
   }
 
   /** The outcome of a transaction that does not get as far as writing. */

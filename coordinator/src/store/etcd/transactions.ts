@@ -20,6 +20,7 @@ import {
   type KeyValue,
   MAX_TRANSACTION_BYTES,
   MAX_TRANSACTION_ITEMS,
+  nextRevision,
   type Operation,
   type Transaction,
 } from '../store.ts'
@@ -99,9 +100,9 @@ export function encodeBatchRequest(
 ): { readonly request: TxnRequest; readonly next: WriterRecord } {
   const last = new Map<string, { readonly operation: Operation; readonly revision: number }>()
   let { revision } = writer
-  for (const { operations } of transactions) {
-    revision++
-    for (const operation of operations) {
+  for (const transaction of transactions) {
+    revision = nextRevision(revision, transaction)
+    for (const operation of transaction.operations) {
       // A record goes once, at the first revision that removes it.
       if (operation.type === 'delete' && last.get(operation.key)?.operation.type === 'delete')
         continue

@@ -10,7 +10,7 @@
  */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import type { TransactionOutcome } from '../group-commit.ts'
-import type { KeyValue, Page, Transaction } from '../store.ts'
+import { type KeyValue, nextRevision, type Page, type Transaction } from '../store.ts'
 import {
   countRecord,
   decodeRecord,
@@ -163,9 +163,10 @@ function findConflict(
 function applyTransaction(
   database: LmdbDatabase,
   header: StoreHeader,
-  { operations }: Transaction,
+  transaction: Transaction,
 ): { header: StoreHeader; idle: number[] } {
-  const revision = header.revision + 1
+  const { operations } = transaction
+  const revision = nextRevision(header.revision, transaction)
   const idle: number[] = []
   let digest = { count: header.count, sum: header.sum }
   for (const [index, operation] of operations.entries()) {
