@@ -165,6 +165,7 @@ values:
     ${spec.users.filter(user, spec.databases.exists(database,
     user in spec.databases[database].roles.admin
     || user in spec.databases[database].roles.readonly))}
+  failure: ${live.?cluster.?status.?message.orValue("")}
   sidecars:
     - $if platform.?monitoring.orValue(false):
         name: metrics
@@ -396,7 +397,8 @@ ready: >-
 progress: >-
   ${live.?cluster.?status.?ready.orValue(0)} of ${live.?cluster.?status.?size.orValue(0)}
   servers are ready${spec.bootstrap.enabled ? "; restore: " + live.?restore.?status.?error
-  .orValue(live.?restore.?status.?state.orValue("pending")) : ""}
+  .orValue(live.?restore.?status.?state.orValue("pending")) : ""}${
+  failure == "" ? "" : "; the operator reports: " + failure}
 
 monitoring:
   job: ${tenant}/${name}

@@ -74,6 +74,10 @@ values:
     ${sha256(json([sizes, spec.nodeRoles, spec.version, spec.images, unsatisfiable,
     spec.users.map(user, user)]))}
   host: ${name}.${tenant}.svc.${platform.?clusterDomain.orValue("cluster.local")}
+  # The operator refuses other version changes, but says so only in its log and a Normal event.
+  running: ${live.?cluster.?status.?version.orValue(releases[spec.version])}
+  major: ${int(running.split(".")[0])}
+  isVersionRefused: ${!(int(spec.version.substring(1)) - major in [0, 1])}
 
   # Servers make the hashes themselves, from what is in their environment.
   accounts:
@@ -279,13 +283,15 @@ objects:
       spec: { selector: *exporter, podMetricsEndpoints: [{ port: metrics }] }
 
 ready: >-
-  live.cluster.status.phase == "RUNNING" &&
+  !isVersionRefused && live.cluster.status.phase == "RUNNING" &&
   live.cluster.status.availableNodes >= spec.replicas &&
   live.servers.spec.replicas == spec.replicas &&
   live.servers.spec.template.metadata.annotations["checksum/settings"] == podSettings &&
   live.servers.spec.template.metadata.annotations["checksum/passwords"] == checksum
 progress: >-
-  ${live.?cluster.?status.?availableNodes.orValue(0)} of ${spec.replicas} servers are ready
+  ${live.?cluster.?status.?availableNodes.orValue(0)} of ${spec.replicas} servers are ready${
+  isVersionRefused ? "; the operator cannot downgrade " + running +
+  " or skip a major version: set version to v" + string(major) : ""}
 
 monitoring:
   job: ${tenant}/${name}

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type AppEvidence, findNotReadyCause, type Pod } from './causes.ts'
+import { type AppEvidence, findNotReadyCause, type Pod, withOperatorWarnings } from './causes.ts'
 
 const NONE: AppEvidence = {
   claims: [],
@@ -25,6 +25,21 @@ it('names a lack of memory, but not an old failure next to running pods', () => 
   const failed = pod({ phase: 'Failed', containerStatuses: [{ name: 'server', state }] })
   expect(findNotReadyCause({ ...NONE, pods: [failed] })?.message).toContain('runs out of memory')
   expect(findNotReadyCause({ ...NONE, pods: [failed, pod({ phase: 'Running' })] })).toBeUndefined()
+})
+
+it("quotes an operator's warning, unless the app has been ready since", () => {
+  const [kind, lastTimestamp] = ['OpenSearchCluster', '2030-01-31T12:00:00Z']
+  const involvedObject = { ...metadata, kind }
+  const evidence = {
+    ...NONE,
+    objects: [{ apiVersion: 'opensearch.opster.io/v1', kind, metadata }],
+    warnings: [{ involvedObject, lastTimestamp, message: 'Failed to Resize', metadata }],
+  }
+  const cause = { reason: 'Progressing', message: '2 of 3' }
+  expect(withOperatorWarnings(cause, evidence, Date.parse(lastTimestamp)).message).toBe(
+    '2 of 3; last warning of OpenSearchCluster db-1: Failed to Resize',
+  )
+  expect(withOperatorWarnings(cause, evidence, Date.parse(lastTimestamp) + 1)).toEqual(cause)
 })
 
 it('blames a full quota only while a replica is missing', () => {

@@ -108,6 +108,24 @@ export function findNotReadyCause(evidence: AppEvidence): NotReadyCause | undefi
   ].find((cause) => cause !== undefined)
 }
 
+/**
+ * Adds the latest warning events of the app's custom resources, which is how some operators report
+ * errors. Events from before `since`, when the app was last ready, are left out.
+ */
+export function withOperatorWarnings(
+  cause: NotReadyCause,
+  evidence: AppEvidence,
+  since: number,
+): NotReadyCause {
+  const warnings = evidence.objects.flatMap((object) => {
+    const event = lastWarning(object, evidence)
+    const isRecent = event && Date.parse(event.lastTimestamp ?? '') >= since
+    if (!isRecent || !object.apiVersion?.includes('.')) return []
+    return `last warning of ${object.kind} ${object.metadata.name}: ${event.message}`
+  })
+  return { ...cause, message: [cause.message, ...warnings].join('; ') }
+}
+
 /** Whether all claims of a pod exist. */
 export function hasClaims({ spec }: Pod, { claims }: AppEvidence): boolean {
   const names = (spec?.volumes ?? []).flatMap((one) => one.persistentVolumeClaim?.claimName ?? [])

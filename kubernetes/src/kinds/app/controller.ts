@@ -18,7 +18,7 @@ import {
   updateObjectStatus,
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { findNotReadyCause } from './causes.ts'
+import { findNotReadyCause, withOperatorWarnings } from './causes.ts'
 import { cleanUp, hasOrphanFinalizer, hasOrphans } from './cleanup.ts'
 import { collectEvidence } from './evidence.ts'
 import { getLiveObjects } from './live.ts'
@@ -116,7 +116,8 @@ export function createAppController(app: App, world: ControllerContext): Control
         desired: [...desired.objects.values()],
         objects: [...Object.values(current), ...Object.values(read).filter(isWorkload)],
       })
-      cause = findNotReadyCause(evidence) ?? cause
+      const since = notReadySince(order) ?? world.now()
+      cause = findNotReadyCause(evidence) ?? withOperatorWarnings(cause, evidence, since)
       if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
       isUrgent = await followSentinel(world, evidence.pods)
     }
@@ -204,6 +205,11 @@ export function requeueDelayMs(
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
   const since = Date.parse(ready?.lastTransitionTime ?? metadata.creationTimestamp ?? '')
   return Math.min(LATE_MS, Math.max(SOON_MS, now - since || 0))
+}
+
+function notReadySince({ status }: Order): number | undefined {
+  const ready = status?.conditions?.find(({ type }) => type === 'Ready')
+  return ready?.status === 'False' ? Date.parse(ready.lastTransitionTime ?? '') : undefined
 }
 
 /** What is left to do before the current generation serves clients. */
