@@ -3,6 +3,7 @@ import type { NotificationTargetServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
+  enforcePreconditions,
   findNotificationTarget,
   type Notification,
   notificationTargets,
@@ -30,8 +31,9 @@ export function notificationTargetHandlers(
       const { actor, submit, term } = authorizeMutation(current, context)
       const { state } = term.pipeline
       const { meta } = findNotificationTarget(state, name)
-      const { now, uid } = term.admission.stamp(actor)
-      const message: Notification = { id: uid, type: 'cluster.test', time: now }
+      const stamp = term.admission.stamp(actor)
+      enforcePreconditions(state, stamp)
+      const message: Notification = { id: stamp.uid, type: 'cluster.test', time: stamp.now }
       const result = await sendNotification(deliveryTo(state, name, message), context.signal)
       if (result.error)
         throw new KeelsonError('FAILED_PRECONDITION', `cannot notify "${name}": ${result.error}`)
