@@ -172,6 +172,13 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   ProtectVirtualMachine: { name: 'web', enabled: true, dryRun },
   ProtectVolume: { name: 'single', enabled: true, dryRun },
   CloneVirtualMachine: { virtualMachine: 'mail', name: 'next', dryRun },
+  ImportVirtualMachine: {
+    name: 'next',
+    spec: { ...machine, runPolicy: 'RUN_POLICY_HALTED' },
+    dryRun,
+  },
+  WriteImportChunk: { name: 'web', session: 'none' },
+  RecordImportProgress: { name: 'web', session: 'none' },
   RollbackVirtualMachine: { name: 'mail', snapshot: 'before-upgrade', dryRun },
   CreateVmSnapshot: { name: 'next', virtualMachine: 'mail', dryRun },
   ListVmSnapshots: {},

@@ -204,6 +204,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       networksDirectory,
       readUpload: transport.readUpload,
       writeExport: transport.writeExport,
+      pollImport: transport.pollImport,
       clusterId: () => ledger.current()?.clusterId ?? '',
       requiresEncryption: () => requiresEncryption(ledger.current()),
     }).concat(() => wireguard.driver),

@@ -14,6 +14,7 @@ import type {
 import { backupModule } from '../storage/backups/index.ts'
 import { volumeExportModule } from '../storage/export/index.ts'
 import { imageModule } from '../storage/images/index.ts'
+import { volumeImportModule } from '../storage/import/index.ts'
 import { vmModule } from '../vms/index.ts'
 import { metadataModule } from '../vms/metadata/index.ts'
 
@@ -22,6 +23,7 @@ const MODULES: readonly DriverModule[] = [
   networkModule,
   imageModule,
   volumeExportModule,
+  volumeImportModule,
   vmModule,
   metadataModule,
   backupModule,

@@ -34,6 +34,11 @@ export interface NodeDriverDeps {
   ) => Promise<{ readonly data: Uint8Array; readonly sizeBytes: number }>
   /** Sends a chunk to the coordinator, and returns how many bytes of the file it has. */
   readonly writeExport: (uid: string, chunk: ExportChunk, signal: AbortSignal) => Promise<number>
+  /** Reports the last write, and waits a while for the next chunk of the node's imports. */
+  readonly pollImport: (
+    result: ImportedChunkResult | undefined,
+    signal: AbortSignal,
+  ) => Promise<ImportedChunk | undefined>
 }
 
 /** Part of an exported file. */
@@ -42,6 +47,22 @@ export interface ExportChunk {
   readonly offsetBytes: number
   /** Of the whole file. */
   readonly sizeBytes: number
+}
+
+/** A range of an imported volume, which is zeros outside its ascending extents. */
+export interface ImportedChunk {
+  readonly id: string
+  readonly volumeUid: string
+  readonly offsetBytes: number
+  readonly lengthBytes: number
+  readonly extents: readonly { readonly offsetBytes: number; readonly data: Uint8Array }[]
+}
+
+/** A chunk that is not written, and has no error, came before its volume was writable. */
+export interface ImportedChunkResult {
+  readonly id: string
+  readonly written: boolean
+  readonly error: string
 }
 
 /** A simulated node. */

@@ -3,11 +3,16 @@
  * in local files and copies it only in a live migration. The volume has two slots, written
  * alternately, so a power loss leaves one intact.
  */
-import { createHash } from 'node:crypto'
 import { type FileHandle, open, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
+import {
+  decodeFirmwareSlot,
+  encodeFirmwareSlot,
+  FIRMWARE_SLOT_BYTES,
+  type SavedFirmware,
+} from '@keelson/shared/firmware-state'
 import { makePublicDirectory } from '../storage/pools/index.ts'
 
 /** The TPM and UEFI state of a node's VMs. */
@@ -35,22 +40,8 @@ export interface FirmwareStateOptions {
   readonly deviceDirectory: string
 }
 
-interface Saved {
-  /** One more with each writing. */
-  readonly sequence: number
-  /** The node that wrote it. */
-  readonly node: string
-  /** The firmware that the UEFI variables are for; absent if unknown. */
-  readonly mode?: string | undefined
-  /** In base64, by their kinds. */
-  readonly files: Readonly<Record<string, string>>
-}
-
 /** The modification time of a stale file. */
 const STALE_TIME = 0
-const PLACE_BYTES = 2 ** 21
-const MARK = 'keelson-firmware-1'
-const HEAD = new RegExp(`^${MARK} (\\d+) ([\\da-f]{64})\n`)
 
 /** Opens the store of a node. */
 export function openFirmwareStateStore({
@@ -114,23 +105,22 @@ async function isCurrent(path: string): Promise<boolean> {
 async function writeNext(
   device: FileHandle,
   volume: string,
-  before: Saved | undefined,
-  next: Omit<Saved, 'sequence'>,
+  before: SavedFirmware | undefined,
+  next: Omit<SavedFirmware, 'sequence'>,
 ): Promise<void> {
   const sequence = (before?.sequence ?? -1) + 1
-  const body = JSON.stringify({ sequence, ...next } satisfies Saved)
-  const all = Buffer.from(`${MARK} ${Buffer.byteLength(body)} ${sumOf(body)}\n${body}`)
-  if (all.length > PLACE_BYTES)
+  const all = encodeFirmwareSlot({ sequence, ...next })
+  if (all.length > FIRMWARE_SLOT_BYTES)
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
-      `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${PLACE_BYTES}`,
+      `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${FIRMWARE_SLOT_BYTES}`,
     )
-  await device.write(all, 0, all.length, (sequence % 2) * PLACE_BYTES)
+  await device.write(all, 0, all.length, (sequence % 2) * FIRMWARE_SLOT_BYTES)
   await device.sync()
 }
 
 /** Undefined for a volume that was never written whole. */
-async function readNewest(device: FileHandle, volume: string): Promise<Saved | undefined> {
+async function readNewest(device: FileHandle, volume: string): Promise<SavedFirmware | undefined> {
   const places = await Promise.all([0, 1].map((place) => readPlace(device, place)))
   const whole = places.filter((one) => typeof one === 'object')
   if (whole.length > 0 || places[1] === 'Empty')
@@ -140,17 +130,13 @@ async function readNewest(device: FileHandle, volume: string): Promise<Saved | u
   })
 }
 
-async function readPlace(device: FileHandle, place: number): Promise<Saved | 'Empty' | 'Damaged'> {
-  const buffer = Buffer.alloc(PLACE_BYTES)
-  await device.read(buffer, 0, PLACE_BYTES, place * PLACE_BYTES)
-  const [head, length, sum] = HEAD.exec(buffer.toString('latin1', 0, 128)) ?? []
-  if (head === undefined) return 'Empty'
-  const body = buffer.toString('utf8', head.length, head.length + Number(length))
-  return sumOf(body) === sum ? JSON.parse(body) : 'Damaged'
-}
-
-function sumOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
+async function readPlace(
+  device: FileHandle,
+  place: number,
+): Promise<SavedFirmware | 'Empty' | 'Damaged'> {
+  const buffer = Buffer.alloc(FIRMWARE_SLOT_BYTES)
+  await device.read(buffer, 0, FIRMWARE_SLOT_BYTES, place * FIRMWARE_SLOT_BYTES)
+  return decodeFirmwareSlot(buffer)
 }
 
 function orNothing<T>(reading: Promise<T>): Promise<T | undefined> {

@@ -81,7 +81,13 @@ import {
 } from './storage/index.ts'
 import { isForTenants, withTenantGuards, withTenantView } from './tenancy/index.ts'
 import { tenantHandlers } from './tenants.ts'
-import { consoleHandlers, virtualMachineHandlers, vmSnapshotHandlers } from './vms/index.ts'
+import {
+  consoleHandlers,
+  importWriteHandlers,
+  virtualMachineHandlers,
+  vmImportHandlers,
+  vmSnapshotHandlers,
+} from './vms/index.ts'
 
 /** Methods of other packages are for agents and for tools. */
 const FOR_USERS = '/keelson.v1.'
@@ -114,7 +120,7 @@ function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof met
     Snapshot: snapshotHandlers(current),
     StoragePool: poolHandlers(current),
     Tenant: tenantHandlers(current),
-    VirtualMachine: virtualMachineHandlers(current),
+    VirtualMachine: { ...virtualMachineHandlers(current), ...vmImportHandlers(options) },
     VmSnapshot: vmSnapshotHandlers(current),
     Volume: { ...volumeHandlers(current), ...exportHandlers(current) },
   }
@@ -199,6 +205,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
     ...agentHandlers(options, server),
     ...imageFileHandlers(options),
     ...exportFileHandlers(options),
+    ...importWriteHandlers(options),
   })
   serve(LayerServiceService, layerHandlers(current))
   serve(FencerServiceService, fencerHandlers(current))

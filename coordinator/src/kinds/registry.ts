@@ -37,6 +37,7 @@ import { volume } from './storage/volume/index.ts'
 import { volumeExport } from './storage/volume-export/index.ts'
 import { sshKey } from './vms/ssh-key/index.ts'
 import { virtualMachine } from './vms/vm/index.ts'
+import { vmImport } from './vms/vm-import/index.ts'
 import { vmSnapshot } from './vms/vm-snapshot/index.ts'
 
 /** All kinds. */
@@ -58,6 +59,7 @@ export const KINDS = [
   snapshot,
   withRecovery(virtualMachine),
   vmSnapshot,
+  vmImport,
   sshKey,
   backupTarget,
   backup,

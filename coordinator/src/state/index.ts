@@ -4,6 +4,7 @@
  */
 export * from './amounts.ts'
 export * from './cluster-state.ts'
+export * from './disk-import.ts'
 export * from './draft.ts'
 export * from './events.ts'
 export * from './held-compute.ts'

@@ -5,6 +5,7 @@
 
 import type { HostReservation, Node, VirtualMachine } from '@keelson/shared/model'
 import type { VmBinding, VmLayout } from '@keelson/shared/node-items'
+import type { DiskImport } from './disk-import.ts'
 import { createSelection, createTally } from './selections.ts'
 import type { ReadonlyTable } from './table.ts'
 
@@ -82,6 +83,7 @@ export interface VmRecord extends VirtualMachine {
   /** How often one of its volumes was rolled back. */
   readonly rollbacks?: number
   readonly relocation?: Relocation
+  readonly diskImport?: DiskImport
 }
 
 /** Nodes that may run VMs which the records do not show. */

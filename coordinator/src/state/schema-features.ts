@@ -88,4 +88,6 @@ export const NEW_IN_SCHEMA_21: NewFeatures = {
     if (deletion) return 'cascading deletion of a tenant'
     return status.suspension && 'suspended tenant'
   },
+  operation: ({ kind }) =>
+    kind === 'VirtualMachineImport' ? 'VM import from a server' : undefined,
 }

@@ -20,6 +20,8 @@ export {
   EnrollRequest,
   EnrollResponse,
   Heartbeat,
+  ImportWrite,
+  ImportWriteResult,
   RenewCertificateRequest,
   RenewCertificateResponse,
   SessionRequest,

@@ -44,6 +44,7 @@ export const COPY_RULES = {
     guestCpu: RENEW,
     recovery: DROP,
     relocation: RENEW,
+    diskImport: DROP,
     rollbacks: DROP,
     defaulted: RENEW,
     stopGrace: DROP,

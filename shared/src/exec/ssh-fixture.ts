@@ -19,8 +19,8 @@ export interface SshServer {
   stop(): Promise<void>
 }
 
-/** Starts one. Needs root, and Debian's openssh-server. */
-export async function startSshServer(): Promise<SshServer> {
+/** Starts one. Needs root, and Debian's openssh-server. `settings` are lines of sshd_config. */
+export async function startSshServer(...settings: readonly string[]): Promise<SshServer> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-sshd-'))
   const file = (name: string) => join(directory, name)
   for (const key of ['host', 'user'])
@@ -34,6 +34,7 @@ export async function startSshServer(): Promise<SshServer> {
     `AuthorizedKeysFile ${file('user.pub')}`,
     'StrictModes no',
     'UsePAM no',
+    ...settings,
   ]
   writeFileSync(file('config'), `${config.join('\n')}\n`)
   mkdirSync('/run/sshd', { recursive: true })

@@ -34,6 +34,8 @@ export interface RemoteRun {
   readonly input?: string | Readable
   /** Gets each line of stdout when it comes, instead of all of it at the end. */
   readonly onLine?: (line: string) => void
+  /** The same for binary output. */
+  readonly onData?: (data: Buffer) => void
   /** Ends the run; it then rejects with the signal's reason. */
   readonly signal?: AbortSignal
 }
@@ -106,33 +108,33 @@ export async function connectSsh(address: SshAddress, options: SshOptions): Prom
   void ended.then(() => signal.removeEventListener('abort', onAbort))
   const root = username === 'root' ? 'sh -c' : 'sudo -n sh -c'
   return {
-    run: (script, run = {}) => runScript(client, `${root} ${quote(script)}`, run),
+    run: (script, run = {}) => runScript(client, `${root} ${quoteShellWord(script)}`, run),
     close: () => void client.end(),
   }
 }
 
 async function runScript(client: Client, command: string, run: RemoteRun): Promise<string> {
-  const { input = '', onLine, signal } = run
+  const { input = '', onData, onLine, signal } = run
   signal?.throwIfAborted()
   let given: number | undefined
   const channel = await new Promise<ClientChannel>((resolve, reject) =>
     client.exec(command, (error, opened) => {
-      if (error) return reject(unavailable('the connection ended', error))
+      if (error) return reject(error)
       // A quick script's exit code can arrive in the same packet, before the promise continues.
       opened.on('exit', (exitCode: number | null) => {
         given = exitCode ?? 128
       })
       resolve(opened)
     }),
-  )
+  ).catch((error) => Promise.reject(unavailable('the connection ended', error)))
   let [output, errors] = ['', '']
   channel.stderr.setEncoding('utf8').on('data', (text: string) => {
     errors = (errors + text).slice(-2_000)
   })
-  channel.setEncoding('utf8')
-  if (onLine) createInterface({ input: channel }).on('line', onLine)
+  if (onData) channel.on('data', onData)
+  else if (onLine) createInterface({ input: channel.setEncoding('utf8') }).on('line', onLine)
   else
-    channel.on('data', (text: string) => {
+    channel.setEncoding('utf8').on('data', (text: string) => {
       output += text
     })
   const source = typeof input === 'string' ? Readable.from([Buffer.from(input)]) : input
@@ -177,6 +179,6 @@ function unavailable(message: string, cause?: unknown): KeelsonError {
 }
 
 /** A text as one word of the shell. */
-function quote(text: string): string {
+export function quoteShellWord(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`
 }

@@ -417,6 +417,21 @@ export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; rea
   answer: () => CloneVirtualMachineResponseShape,
 }
 
+export const importVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, ImportVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ImportVirtualMachine',
+  answer: () => ImportVirtualMachineResponseShape,
+}
+
+export const writeImportChunk: Method<{ readonly name?: string; readonly session?: string; readonly disk?: string; readonly chunk?: object }, WriteImportChunkResponse> = {
+  path: '/keelson.v1.VirtualMachineService/WriteImportChunk',
+  answer: () => WriteImportChunkResponseShape,
+}
+
+export const recordImportProgress: Method<{ readonly name?: string; readonly session?: string; readonly disks?: readonly object[]; readonly complete?: boolean }, RecordImportProgressResponse> = {
+  path: '/keelson.v1.VirtualMachineService/RecordImportProgress',
+  answer: () => RecordImportProgressResponseShape,
+}
+
 export const protectVirtualMachine: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number }, ProtectVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/ProtectVirtualMachine',
   answer: () => ProtectVirtualMachineResponseShape,
@@ -1743,6 +1758,22 @@ export interface CloneVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
   readonly notes: readonly string[]
+}
+
+export interface ImportVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly placementReport?: model.PlacementReport
+  readonly operation: string
+  readonly session: string
+  readonly disks: readonly model.ImportProgress[]
+}
+
+export interface WriteImportChunkResponse {
+  readonly written: boolean
+  readonly message: string
+}
+
+export interface RecordImportProgressResponse {
 }
 
 export interface ProtectVirtualMachineResponse {
@@ -4351,6 +4382,28 @@ const CloneVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
   notes: [''],
+}
+
+const ImportVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  placementReport: { maybe: () => PlacementReportShape },
+  operation: '',
+  session: '',
+  disks: [() => ImportProgressShape],
+}
+
+const ImportProgressShape: Shape = {
+  disk: '',
+  copiedBytes: 0,
+  checksum: '',
+}
+
+const WriteImportChunkResponseShape: Shape = {
+  written: false,
+  message: '',
+}
+
+const RecordImportProgressResponseShape: Shape = {
 }
 
 const ProtectVirtualMachineResponseShape: Shape = {

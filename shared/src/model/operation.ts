@@ -27,6 +27,7 @@ export const OPERATION_KINDS = Object.keys({
   BackupRestore: 0,
   VirtualMachineRollback: 0,
   VirtualMachineClone: 0,
+  VirtualMachineImport: 0,
   VolumeExport: 0,
   DiskWipe: 0,
   TenantDelete: 0,

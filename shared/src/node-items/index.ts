@@ -44,4 +44,5 @@ export {
   type VmLayout,
   type VmState,
 } from './vm.ts'
+export { IMPORT_CHUNK } from './volume-import.ts'
 export { mtuInsideWireguard, WIREGUARD_PORT } from './wireguard.ts'

@@ -14,6 +14,7 @@ import { router } from './router.ts'
 import { securityGroup } from './security-group.ts'
 import { vmItemSchemas } from './vm.ts'
 import { volumeExport } from './volume-export.ts'
+import { volumeImport } from './volume-import.ts'
 import { wireguard } from './wireguard.ts'
 
 type ObjectSchema = v.GenericSchema & { readonly entries: v.ObjectEntries }
@@ -43,6 +44,7 @@ export const ITEMS = {
   router,
   securityGroup,
   volumeExport,
+  volumeImport,
   wireguard,
 } as const satisfies Record<string, ItemSchemas>
 

@@ -38,7 +38,7 @@ export interface GrpcTransportOptions {
 /** A transport, and how to give its connections up. */
 export interface GrpcTransport
   extends SessionTransport,
-    Pick<NodeDriverDeps, 'readUpload' | 'writeExport'> {
+    Pick<NodeDriverDeps, 'readUpload' | 'writeExport' | 'pollImport'> {
   close(): void
 }
 
@@ -111,6 +111,20 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       const options = { signal, timeoutMs: 600_000 }
       const response = await callUnary(way, AgentServiceService.writeExport, request, options)
       return Number(response.receivedBytes)
+    },
+    async pollImport(result, signal) {
+      const way = channelFor(await credentials.source(signal))
+      const options = { signal, timeoutMs: 60_000 }
+      const { write } = await callUnary(way, AgentServiceService.pollImport, { result }, options)
+      if (!write?.chunk) return undefined
+      const { extents, lengthBytes, offsetBytes } = write.chunk
+      return {
+        id: write.id,
+        volumeUid: write.volumeUid,
+        offsetBytes: Number(offsetBytes),
+        lengthBytes: Number(lengthBytes),
+        extents: extents.map((one) => ({ offsetBytes: Number(one.offsetBytes), data: one.data })),
+      }
     },
     close() {
       channel?.close()

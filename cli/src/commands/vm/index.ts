@@ -13,7 +13,7 @@ import { snapshotGroup } from '../vm-snapshot/index.ts'
 import { clone } from './clone.ts'
 import { console } from './console.ts'
 import { create } from './create.ts'
-import { importOva } from './import/index.ts'
+import { importVms } from './import/index.ts'
 import { inventory } from './inventory.ts'
 import { vmKind } from './kind.ts'
 import { createFromManifest, exportedSpec } from './manifest.ts'
@@ -69,7 +69,7 @@ export const vm = defineNoun(
   },
   [
     create,
-    importOva,
+    importVms,
     update,
     start,
     stop,

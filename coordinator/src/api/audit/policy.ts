@@ -6,7 +6,7 @@ import type { Identity } from '@keelson/shared/pki'
 import { isRead } from '../roles.ts'
 import type { Message } from '../tenancy/index.ts'
 
-/** Reads that `isRead` does not cover, and input to a console whose opening was recorded. */
+/** Reads that `isRead` does not cover, and data for a console or import whose start was recorded. */
 const UNRECORDED: ReadonlySet<string> = new Set([
   'GetCaStatus',
   'ListJoinTokens',
@@ -14,6 +14,7 @@ const UNRECORDED: ReadonlySet<string> = new Set([
   'ServerReflectionInfo',
   'TracePackets',
   'WriteConsole',
+  'WriteImportChunk',
 ])
 const LAYER_REPORTS = /\/(Report\w+|GrantQuota)$/
 

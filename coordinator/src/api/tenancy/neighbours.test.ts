@@ -355,6 +355,12 @@ const QUESTIONS: Readonly<Record<string, About>> = {
     { name: 'os', tenant, spec: { sha256: 'a'.repeat(64) }, dryRun },
     { name: 'os', spec: { volume }, dryRun },
   ],
+  ImportVirtualMachine: ({ machine, tenant, volume }) => [
+    { name: machine, spec: vmOn(volume), dryRun },
+    { name: 'new', tenant, spec: { compute: COMPUTE, runPolicy: 'RUN_POLICY_HALTED' }, dryRun },
+  ],
+  WriteImportChunk: ({ machine }) => [{ name: machine, disk: 'root' }],
+  RecordImportProgress: ({ machine }) => [{ name: machine, complete: true }],
   ExportVolume: ({ volume }) => [{ name: volume }],
   UploadImageFile: ({ tenant }) => [{ tenant, sha256: 'a'.repeat(64) }],
   DeleteImage: ({ tenant }) => [{ name: `${tenant}/os`, dryRun }],

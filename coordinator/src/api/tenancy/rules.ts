@@ -233,6 +233,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   Session: 'closed',
   ReadImageFile: 'closed',
   WriteExport: 'closed',
+  PollImport: 'closed',
   ReadUploadedFile: 'closed',
   ListReadingFiles: 'closed',
   ReadReadingFile: 'closed',

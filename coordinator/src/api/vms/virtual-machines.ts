@@ -149,7 +149,8 @@ export function virtualMachineHandlers(
   }
 }
 
-function creation(
+/** The command for a create request, with the defaults of its tenant and cluster. */
+export function creation(
   { admission, pipeline }: Term,
   actor: string,
   request: CreateVirtualMachineRequest,

@@ -1,4 +1,5 @@
 /** Prometheus metrics of images and volume exports. */
+import { importingVms } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { gauge, type Metric } from './exposition.ts'
 
@@ -19,6 +20,9 @@ export function imageMetrics(state: StateView): readonly Metric[] {
       'Virtual size of the image; 0 until it is known.',
       images.map(({ labels, status }) => ({ labels, value: status.sizeBytes })),
     ),
+    gauge('vm_imports', 'VMs whose import from a server is running or waits to be resumed.', [
+      { labels: {}, value: importingVms(state).length },
+    ]),
     gauge('volume_exports', 'Volumes that are being exported or copied to an image.', [
       { labels: {}, value: state.table('volumeExport').size },
     ]),

@@ -33,6 +33,7 @@ import { createDecideScript } from '../script-verbs.ts'
 import { healingCommands } from '../walk-commands.ts'
 import { createStamps, type Fields, stampedCommand, type World } from '../world.ts'
 import { nextReport } from './agents.ts'
+import { finishedCopies } from './imports.ts'
 
 /** What a leader leaves behind: the encoded records by store key, and the time. */
 export interface StoredCluster {
@@ -172,6 +173,7 @@ function* oneRound(world: World): Generator<Command> {
   for (const name of state.table('dataBackupTarget').sortedIds())
     yield command('AdvanceBackupTarget', { name })
   for (const name of activeBackups(state).endedRestores) yield command('CleanUpRestore', { name })
+  for (const fields of finishedCopies(state)) yield command('RecordImportProgress', fields)
   yield* healingCommands(world)
   if (state.virtualMachines.size === 0) return
   yield command('RefreshVirtualMachines', { machines: state.virtualMachines.sortedIds() })

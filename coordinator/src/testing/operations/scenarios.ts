@@ -6,6 +6,7 @@ import { EVICTS_LABEL, type OperationKind } from '@keelson/shared/model'
 import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createWorld } from '../world.ts'
 import { loadCluster, type ModelCluster, saveCluster } from './cluster.ts'
+import { importRequest } from './imports.ts'
 
 /** A golden script command, or code. */
 export type ScenarioStep = string | ((cluster: ModelCluster) => unknown)
@@ -30,7 +31,8 @@ export interface Scenario {
   readonly start: readonly ScenarioStep[]
 }
 
-const CAPABILITIES = 'file,drbd,kvm,machine,machine-watchdog,machine-move,backupJob,volumeExport'
+const CAPABILITIES =
+  'file,drbd,kvm,machine,machine-watchdog,machine-move,backupJob,volumeExport,volumeImport'
 const SNAPSHOT = 'snapshot create s --volume v'
 const ATTACH = 'volume attach v --node a'
 const MOVE = 'volume move v --from a --to d'
@@ -90,6 +92,10 @@ function cloneVm(nodes: readonly string[]): ScenarioStep {
       start: false,
       nodes,
     })
+}
+
+function importVm({ run, stamp }: ModelCluster): void {
+  run('ImportVirtualMachine', 'imported', importRequest(stamp('imported-root').uid))
 }
 
 function applyPlan({ decide, run, stamp }: ModelCluster): void {
@@ -209,6 +215,7 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     { prepare: VM, start: [cloneVm([])] },
     { variant: 'on another node', prepare: VM, start: [cloneVm(['d'])] },
   ],
+  VirtualMachineImport: [{ start: [importVm] }],
   VolumeExport: [{ start: [({ run }) => run('ExportVolume', 'v', { name: 'v' })] }],
   TenantDelete: [
     { prepare: ['tenant make', 'tenant create shop'], start: [deleteTenant] },

@@ -3,6 +3,7 @@ import type * as model from '../model/agent.ts'
 import type * as pb from '../keelson/agent/v1/agent.ts'
 import * as to from '../../codec/record.ts'
 import * as words from '../../codec/words.ts'
+import { importChunkCodec } from './vm_import.ts'
 import { noQuorumPolicyCodec, nodeReplicationCodec, replicationProtocolCodec, replicationStateCodec } from './replication.ts'
 import { nodeHypervisorCodec } from './node.ts'
 import { hardwareReadingsCodec } from './hardware.ts'
@@ -17,6 +18,18 @@ export const diskTaskTypeCodec = to.oneOf<pb.DiskTaskType, model.DiskTaskType>({
 export const firstSyncCodec = to.oneOf<pb.FirstSync, model.FirstSync>({ 1: 'Skip', 2: 'Full' })
 
 export const itemPhaseCodec = to.oneOf<pb.ItemPhase, model.ItemPhase>({ 1: 'Pending', 2: 'Ready', 3: 'Failed', 4: 'Absent' })
+
+export const importWriteCodec = to.record<pb.ImportWrite, model.ImportWrite>({
+  id: to.text,
+  volumeUid: to.text,
+  chunk: to.required(importChunkCodec),
+})
+
+export const importWriteResultCodec = to.record<pb.ImportWriteResult, model.ImportWriteResult>({
+  id: to.text,
+  written: to.bool,
+  error: to.text,
+})
 
 export const nodeTrustCodec = to.record<pb.NodeTrust, model.NodeTrust>({
   issuer: to.text,

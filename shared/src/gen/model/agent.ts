@@ -1,5 +1,6 @@
 // Made of keelson/agent/v1/agent.proto by `make gen`.
 import type * as words from '../../model/words.ts'
+import { type ImportChunk } from './vm_import.ts'
 import { type NoQuorumPolicy, type NodeReplication, type ReplicationProtocol, type ReplicationState } from './replication.ts'
 import { type NodeHypervisor } from './node.ts'
 import { type HardwareReadings } from './hardware.ts'
@@ -18,6 +19,26 @@ export type FirstSync = 'Skip' | 'Full'
 
 /** How an item fares on the host. */
 export type ItemPhase = 'Pending' | 'Ready' | 'Failed' | 'Absent'
+
+/** A chunk for a volume of the node. */
+export interface ImportWrite {
+  /** Identifies the write in its result. */
+  readonly id: string
+  /** UID of the volume. */
+  readonly volumeUid: string
+  /** The range and its data. */
+  readonly chunk: ImportChunk
+}
+
+/** The result of a write. */
+export interface ImportWriteResult {
+  /** From the write. */
+  readonly id: string
+  /** Whether the chunk is durable and verified. */
+  readonly written: boolean
+  /** Why the write failed; empty if it succeeded, or if the volume is not writable yet. */
+  readonly error: string
+}
 
 /** The CAs of a node, by fingerprint. */
 export interface NodeTrust {

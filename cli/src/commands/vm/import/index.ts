@@ -1,27 +1,59 @@
-/** `keelson vm import`: creates a VM from an OVA. */
-import { argument, defineVerb } from '../../../verb/index.ts'
-import { importFlags } from './spec.ts'
+/** `keelson vm import`: creates VMs from an OVA, or from a Proxmox or libvirt server. */
+import { usageError } from '../../../errors/index.ts'
+import { defineVerb, optionalArgument } from '../../../verb/index.ts'
+import { type ImportFlags, importFlags } from './spec.ts'
+
+type FlagNames = readonly (keyof ImportFlags)[]
+
+const SERVER_FLAGS: FlagNames = [
+  'source',
+  'all',
+  'mapNetwork',
+  'skipDisk',
+  'resetTpm',
+  'identityFile',
+  'hostKey',
+]
+const OVA_FLAGS: FlagNames = ['deploymentOption', 'maxDiskSize']
+const SINGLE_VM_FLAGS: FlagNames = ['source', 'network', 'bootDisk', 'skipDisk']
 
 /** `vm import`. */
-export const importOva = defineVerb({
+export const importVms = defineVerb({
   name: 'import',
-  summary: 'import a VM from an OVA file',
+  summary: 'import VMs from Proxmox, libvirt or an OVA file',
   description:
     'Creates a stopped VM with the CPUs, memory, firmware, disks, CDs and boot order of the ' +
-    'OVA, and warns of what it leaves out. The disks are ' +
-    'uploaded as temporary images, which are deleted afterward. Give one --network for each ' +
-    'interface. Repeat the command to resume an interrupted import.',
-  args: { name: argument('name of the new VM') },
+    'source, and lists what it leaves out. A VM on a server must be shut down, and is only ' +
+    'read; it also keeps its disk buses, MAC addresses, UEFI variables and TPM state. For an ' +
+    'OVA, give one --network for each interface. Repeat the command to resume an interrupted import.',
+  args: { name: optionalArgument('name of the new VM; omit it with --all') },
   flags: importFlags,
   examples: [
+    'vm import --all --from ssh://root@pve1 --map-network vmbr0=lan --dry-run',
+    'vm import web --from ssh://root@pve1 --source 100 --map-network vmbr0.20=dmz --start',
+    'vm import db --from ssh://root@kvm1 --network lan=10.1.0.7 --class replicated',
     'vm import erp --from erp.ova --network lan --start',
     'vm import web --from cloud.ova --ssh-key ~/.ssh/id_ed25519.pub --boot-disk scsi0:1',
     'vm import legacy --from legacy.ova --disk-bus sata --nic-model e1000e --network lan',
     'vm import erp --from erp.ova --class replicated --tenant shop --dry-run',
   ],
+  // Both readers are loaded on demand, to keep the XML parser out of the start of other commands.
   async run({ args: { name }, flags, session }) {
-    // Loaded on demand, to keep the XML parser out of the start of other commands.
+    if (flags.all === (name !== undefined))
+      throw usageError('give either the name of the new VM, or --all')
+    if (flags.from.startsWith('ssh://')) {
+      refuseFlags(flags, OVA_FLAGS, 'applies only to an OVA')
+      if (flags.all) refuseFlags(flags, SINGLE_VM_FLAGS, 'cannot be combined with --all')
+      const { importFromServer } = await import('./server/run.ts')
+      return importFromServer(session, name, flags)
+    }
+    refuseFlags(flags, SERVER_FLAGS, 'needs a server, such as --from ssh://root@pve1')
     const { runImport } = await import('./run.ts')
-    await runImport(session, name, flags)
+    await runImport(session, name!, flags)
   },
 })
+
+function refuseFlags(flags: ImportFlags, names: FlagNames, problem: string): void {
+  const given = names.find((name) => [flags[name]].flat().some(Boolean))
+  if (given) throw usageError(`--${given.replace(/[A-Z]/g, '-$&').toLowerCase()} ${problem}`)
+}

@@ -53,7 +53,10 @@ type DiskImages = readonly (StagedImage | undefined)[]
 export async function runImport(session: Session, name: string, flags: ImportFlags): Promise<void> {
   await using file = await open(resolve(session.terminal.directory, flags.from)).catch(
     ({ code }) => {
-      throw usageError(`--from ${flags.from} cannot be read (${code})`)
+      throw usageError(
+        `--from ${flags.from} cannot be read (${code})`,
+        'for a server, use ssh://root@HOST',
+      )
     },
   )
   const stats = await file.stat()

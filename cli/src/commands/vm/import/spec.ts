@@ -9,13 +9,15 @@ import {
   VolumeSpec,
 } from '@keelson/shared/api'
 import { copyFields } from '@keelson/shared/copies'
-import { alignUp } from '@keelson/shared/model'
+import { alignUp, checkScopedName } from '@keelson/shared/model'
 import { usageError } from '../../../errors/index.ts'
+import { sshLoginFlags } from '../../../ssh/index.ts'
 import {
   choice,
   type Flag,
   labels,
   mutationFlags,
+  repeated,
   required,
   sizeBytes,
   text,
@@ -35,21 +37,44 @@ import type { Ova } from './ova.ts'
 
 /** The flags of `vm import`. */
 export const importFlags = {
-  from: required(text('file', 'OVA file to import', { complete: 'file' })),
+  from: required(
+    text('source', 'OVA file, or a Proxmox or libvirt server as ssh://root@HOST', {
+      complete: 'file',
+    }),
+  ),
+  source: text('vm', "name, VMID or UUID of the VM on the server (default: the new VM's name)"),
+  all: toggle('import all VMs of the server under their own names'),
+  mapNetwork: repeated(
+    'bridge[.vlan]=network',
+    'network for the interfaces on a bridge of the server, or "none"; may be repeated',
+    parseNetworkMapping,
+  ),
+  skipDisk: texts(
+    'name',
+    'leave out a disk of the VM on the server, such as scsi1; may be repeated',
+  ),
+  resetTpm: toggle("give the VM an empty TPM instead of the server's TPM state"),
+  ...sshLoginFlags,
   deploymentOption: text('id', "deployment option of the OVA (default: the OVA's default)"),
-  cpu: wholeNumber('count', 'number of vCPUs (default: from the OVA)', [1, 1024]),
-  memory: sizeBytes('memory size (default: from the OVA)'),
-  firmware: choice(['bios', 'uefi', 'uefi-secure-boot'], 'boot firmware (default: from the OVA)'),
+  cpu: wholeNumber('count', 'number of vCPUs (default: from the source)', [1, 1024]),
+  memory: sizeBytes('memory size (default: from the source)'),
+  firmware: choice(
+    ['bios', 'uefi', 'uefi-secure-boot'],
+    'boot firmware (default: from the source)',
+  ),
   guestOs,
-  bootDisk: text('address', 'disk or CD to boot from, such as scsi0:1 (default: from the OVA)'),
+  bootDisk: text(
+    'address',
+    'disk or CD to boot from, such as scsi0:1 or vdb (default: from the source)',
+  ),
   skipCds: toggle('do not import CD images'),
   diskBus: choice(
     ['virtio', 'scsi', 'sata'],
-    'bus of all disks (default: sata for Windows, otherwise virtio)',
+    'bus of all disks (default: as on the server; for an OVA virtio, or sata for Windows)',
   ),
   nicModel: choice(
     ['virtio', 'e1000e'],
-    'model of all interfaces (default: e1000e for Windows, otherwise virtio)',
+    'model of all interfaces (default: as on the server; for an OVA virtio, or e1000e for Windows)',
   ),
   network,
   ...cloudInitFlags,
@@ -58,13 +83,21 @@ export const importFlags = {
   replicas: wholeNumber('count', 'number of replicas of each volume', [1, 8]),
   node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
   start: toggle('start the VM after the import'),
-  maxDiskSize: sizeBytes('refuse a disk that expands to more (default: its declared capacity)'),
+  maxDiskSize: sizeBytes(
+    'refuse a disk of an OVA that expands to more (default: its declared capacity)',
+  ),
   tenant: text('name', "owning tenant (default: the token's tenant)", { complete: 'tenant' }),
   label: labels('labels to set; may be repeated'),
   ...mutationFlags,
 } as const
 
-/** Their values. */
+function parseNetworkMapping(value: string): readonly [bridge: string, network: string] {
+  const [, bridge, name] = /^(.+)=([^=]+)$/.exec(value) ?? []
+  if (!bridge || !name) throw usageError(`"${value}" is not a mapping such as vmbr0.20=lan`)
+  return [bridge, checkScopedName('network', name)]
+}
+
+/** The values of the flags. */
 export type ImportFlags = {
   readonly [K in keyof typeof importFlags]: (typeof importFlags)[K] extends Flag<infer T>
     ? T
@@ -77,7 +110,8 @@ export interface DiskSource {
   readonly image?: string | undefined
 }
 
-const FIRMWARE = {
+/** By the value of `--firmware`. */
+export const FIRMWARE = {
   bios: Firmware.FIRMWARE_UNSPECIFIED,
   uefi: Firmware.FIRMWARE_UEFI,
   'uefi-secure-boot': Firmware.FIRMWARE_UEFI_SECURE_BOOT,
@@ -141,7 +175,8 @@ export function diskName({ disks }: Ova, index: number): string {
   return earlier === 0 ? 'root' : `disk${earlier}`
 }
 
-function volumeSpec(flags: ImportFlags, source: DiskSource): VolumeSpec {
+/** The volume of an imported disk. */
+export function volumeSpec(flags: ImportFlags, source: DiskSource): VolumeSpec {
   const described = VolumeSpec.fromPartial({ sizeBytes: BigInt(wholeMib(source.sizeBytes)) })
   return copyFields('VolumeSpec', 'import', described, {
     image: source.image,

@@ -7,7 +7,7 @@ import {
   type Schedule,
   type VirtualMachine,
 } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import type { StateView, VmRecord } from '../../../state/index.ts'
 import { isScratchVolume } from '../../common/scratch-volume.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { writableDisks } from '../../vms/vm-snapshot/disks.ts'
@@ -29,10 +29,10 @@ export function isExcluded({ labels }: ObjectMeta): boolean {
 function sourceAt(state: StateView, subject: string): Source | undefined {
   const kind = subject.startsWith('vm/') ? 'vm' : 'volume'
   const id = subject.slice(kind.length + 1)
-  const vm = kind === 'vm' ? state.virtualMachines.get(id) : undefined
+  const vm: VmRecord | undefined = kind === 'vm' ? state.virtualMachines.get(id) : undefined
   const meta = kind === 'vm' ? vm?.meta : state.volumes.get(id)?.meta
   if (!meta || meta.deletionRequestedAt !== undefined) return undefined
-  if (state.runningOperation('BackupRestore', subject)) return undefined
+  if (vm?.diskImport || state.runningOperation('BackupRestore', subject)) return undefined
   const hasData = vm
     ? writableDisks(vm.spec).length > 0
     : !isImageCopy(id) && !isScratchVolume(meta)

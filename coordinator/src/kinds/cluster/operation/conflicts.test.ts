@@ -81,6 +81,7 @@ it('every pair of operations is refused, or both end', { timeout: 300_000 }, asy
     BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, VirtualMachineRollback, VirtualMachineClone
     VirtualMachineRollback excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone
     VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport
+    VirtualMachineImport excludes VolumeRollback, PoolDrain
     VolumeExport excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone"
   `)
 })

@@ -14,6 +14,7 @@ import { snapshotRestore, volumeClone } from '../../storage/volume/clone.ts'
 import { volumeResize } from '../../storage/volume/resize.ts'
 import { volumeExportOperation } from '../../storage/volume-export/export.ts'
 import { vmMigration } from '../../vms/vm/migration.ts'
+import { vmImportOperation } from '../../vms/vm-import/operation.ts'
 import { vmClone } from '../../vms/vm-snapshot/clone-operation.ts'
 import { vmRollback } from '../../vms/vm-snapshot/rollback.ts'
 import { nodeDrain, poolDrain, rebalanceOperation } from '../rebalance/operation-type.ts'
@@ -38,6 +39,7 @@ export const OPERATION_TYPES: OperationTypes = registerOperationTypes({
   BackupRestore: backupRestore,
   VirtualMachineRollback: vmRollback,
   VirtualMachineClone: vmClone,
+  VirtualMachineImport: vmImportOperation,
   VolumeExport: volumeExportOperation,
   DiskWipe: diskWipe,
   TenantDelete: tenantDelete,

@@ -28,7 +28,11 @@ function markNode(node: NodeRecord): NodeRecord {
   return mayRunVms ? { ...node, status, awaitsReport: true } : node
 }
 
-function markVm(vm: VmRecord): VmRecord {
+function markVm(stored: VmRecord): VmRecord {
+  const { diskImport } = stored
+  const vm: VmRecord = diskImport
+    ? { ...stored, diskImport: { ...diskImport, isInterrupted: true } }
+    : stored
   const isKubeVirt = vm.status.engine ? vm.status.engine.name !== LIBVIRT : vm.meta.kubernetes
   return isKubeVirt || vm.recovery ? vm : { ...vm, recovery: 'Unconfirmed' }
 }

@@ -6,11 +6,12 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
 import { failOperations, requireNoConflict } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findVm, findVolume, isOnline } from '../../common/lookup.ts'
 import { refuseProtected } from '../../common/protection.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
 import { releaseFloatingIps } from '../../networks/network/floating-ips.ts'
 import {
   blockingSnapshots,
@@ -18,6 +19,7 @@ import {
   refuseWithSnapshots,
 } from '../../storage/replica/busy.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
+import { detachFrom } from '../../storage/volume/attach.ts'
 import { markDeleting } from '../../storage/volume/volume.ts'
 import { detachRemovedDisks } from './hotplug.ts'
 import { withDerivedStatus } from './place.ts'
@@ -29,7 +31,7 @@ export function decideDeleteVirtualMachine(
   command: CommandOf<'DeleteVirtualMachine'>,
 ): Decision {
   const { force = false, keepVolumes, name, stamp } = command
-  const vm = findVm(state, name)
+  const vm: VmRecord = findVm(state, name)
   refuseProtected('VM', vm)
   const help = `if its cluster is gone: keelson vm delete ${name} --force`
   if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', help)
@@ -40,6 +42,13 @@ export function decideDeleteVirtualMachine(
     refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
     refuseShared(state, volume, name)
     refuseWithSnapshots(state, volume)
+  }
+  if (vm.diskImport) {
+    if (keepVolumes)
+      refusePrecondition(`the volumes of VM "${name}" cannot be kept: their import is incomplete`)
+    failOperations(draft, `vm/${name}`, 'the VM was deleted')
+    discardImportedVm(draft, vm)
+    return draft.decision({ name, volumes })
   }
   const { engine } = vm.status
   if (engine && !force) {
@@ -57,6 +66,17 @@ export function decideDeleteVirtualMachine(
   for (const volume of volumes) refuseAttached(state, findVolume(state, volume))
   removeVm(draft, vm, volumes)
   return draft.decision({ name, volumes })
+}
+
+/** Deletes a partly imported VM with its volumes, as soon as their nodes have closed them. */
+export function discardImportedVm(draft: Draft, vm: VmRecord): void {
+  const { stamp, state } = draft
+  for (const { node, volume } of vm.diskImport?.disks ?? []) {
+    detachFrom(draft, volume, node)
+    if (state.nodes.has(node)) draft.touchNode(node)
+  }
+  const going = asGoing(vm, false, stamp.now)
+  draft.put('virtualMachine', vm.meta.name, withDerivedStatus(state, going, stamp.now))
 }
 
 function removeVm(draft: Draft, vm: VirtualMachine, volumes: readonly string[]): void {

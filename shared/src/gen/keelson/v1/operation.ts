@@ -73,6 +73,8 @@ export const OperationKind = {
   OPERATION_KIND_DISK_WIPE: 33,
   /** OPERATION_KIND_TENANT_DELETE - Deletes a tenant with its descendants and all they own. Cancelling keeps what is left. */
   OPERATION_KIND_TENANT_DELETE: 40,
+  /** OPERATION_KIND_VIRTUAL_MACHINE_IMPORT - Fills the disks of an imported VM. Cancelling deletes the VM. */
+  OPERATION_KIND_VIRTUAL_MACHINE_IMPORT: 38,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -100,6 +102,7 @@ export namespace OperationKind {
   export type OPERATION_KIND_VOLUME_EXPORT = typeof OperationKind.OPERATION_KIND_VOLUME_EXPORT;
   export type OPERATION_KIND_DISK_WIPE = typeof OperationKind.OPERATION_KIND_DISK_WIPE;
   export type OPERATION_KIND_TENANT_DELETE = typeof OperationKind.OPERATION_KIND_TENANT_DELETE;
+  export type OPERATION_KIND_VIRTUAL_MACHINE_IMPORT = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_IMPORT;
   export type UNRECOGNIZED = typeof OperationKind.UNRECOGNIZED;
 }
 
@@ -168,6 +171,9 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 40:
     case "OPERATION_KIND_TENANT_DELETE":
       return OperationKind.OPERATION_KIND_TENANT_DELETE;
+    case 38:
+    case "OPERATION_KIND_VIRTUAL_MACHINE_IMPORT":
+      return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_IMPORT;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -219,6 +225,8 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_DISK_WIPE";
     case OperationKind.OPERATION_KIND_TENANT_DELETE:
       return "OPERATION_KIND_TENANT_DELETE";
+    case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_IMPORT:
+      return "OPERATION_KIND_VIRTUAL_MACHINE_IMPORT";
     case OperationKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

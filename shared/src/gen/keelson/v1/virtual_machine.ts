@@ -31,6 +31,13 @@ import {
   volumeLocalityToJSON,
 } from "./placement_demand.ts";
 import { PlacementReport } from "./placement_report.ts";
+import {
+  ImportProgress,
+  RecordImportProgressRequest,
+  RecordImportProgressResponse,
+  WriteImportChunkRequest,
+  WriteImportChunkResponse,
+} from "./vm_import.ts";
 import { VolumeSpec } from "./volume.ts";
 
 export const protobufPackage = "keelson.v1";
@@ -839,6 +846,45 @@ export interface CreateVirtualMachineResponse {
     | undefined;
   /** Why the new VM could not live-migrate to any other node; absent if it could. */
   migrationWarning?: string | undefined;
+}
+
+/** A VM to import. */
+export interface ImportVirtualMachineRequest {
+  /** Name. */
+  name: string;
+  /** Desired state, with the run policy HALTED and only new, blank volumes. */
+  spec:
+    | VirtualMachineSpec
+    | undefined;
+  /** Labels. */
+  labels: { [key: string]: string };
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** Tenant that owns it and its volumes; empty for no tenant. */
+  tenant: string;
+}
+
+export interface ImportVirtualMachineRequest_LabelsEntry {
+  key: string;
+  value: string;
+}
+
+/** The running import. */
+export interface ImportVirtualMachineResponse {
+  /** The VM, which cannot be started or changed until the operation has succeeded. */
+  virtualMachine:
+    | VirtualMachine
+    | undefined;
+  /** Explanation of the placement; absent if the import is resumed. */
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** Name of the operation; empty for a dry run. */
+  operation: string;
+  /** Identifies this caller in the calls that follow; empty for a dry run. */
+  session: string;
+  /** The disks to write, including one with the bus FIRMWARE that the coordinator has added. */
+  disks: ImportProgress[];
 }
 
 /** VMs to create. */
@@ -4335,6 +4381,409 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
     message.migrationWarning = object.migrationWarning ?? undefined;
+    return message;
+  },
+};
+
+function createBaseImportVirtualMachineRequest(): ImportVirtualMachineRequest {
+  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "" };
+}
+
+export const ImportVirtualMachineRequest: MessageFns<ImportVirtualMachineRequest> = {
+  encode(message: ImportVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.spec !== undefined) {
+      VirtualMachineSpec.encode(message.spec, writer.uint32(18).fork()).join();
+    }
+    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+      ImportVirtualMachineRequest_LabelsEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(42).string(message.tenant);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.spec = VirtualMachineSpec.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = ImportVirtualMachineRequest_LabelsEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.labels[entry3.key] = entry3.value;
+            }
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ImportVirtualMachineRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      spec: isSet(object.spec) ? VirtualMachineSpec.fromJSON(object.spec) : undefined,
+      labels: isObject(object.labels)
+        ? (globalThis.Object.entries(object.labels) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+    };
+  },
+
+  toJSON(message: ImportVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.spec !== undefined) {
+      obj.spec = VirtualMachineSpec.toJSON(message.spec);
+    }
+    if (message.labels) {
+      const entries = globalThis.Object.entries(message.labels) as [string, string][];
+      if (entries.length > 0) {
+        obj.labels = {};
+        entries.forEach(([k, v]) => {
+          obj.labels[k] = v;
+        });
+      }
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ImportVirtualMachineRequest>, I>>(base?: I): ImportVirtualMachineRequest {
+    return ImportVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ImportVirtualMachineRequest>, I>>(object: I): ImportVirtualMachineRequest {
+    const message = createBaseImportVirtualMachineRequest();
+    message.name = object.name ?? "";
+    message.spec = (object.spec !== undefined && object.spec !== null)
+      ? VirtualMachineSpec.fromPartial(object.spec)
+      : undefined;
+    message.labels = (globalThis.Object.entries(object.labels ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.dryRun = object.dryRun ?? false;
+    message.tenant = object.tenant ?? "";
+    return message;
+  },
+};
+
+function createBaseImportVirtualMachineRequest_LabelsEntry(): ImportVirtualMachineRequest_LabelsEntry {
+  return { key: "", value: "" };
+}
+
+export const ImportVirtualMachineRequest_LabelsEntry: MessageFns<ImportVirtualMachineRequest_LabelsEntry> = {
+  encode(message: ImportVirtualMachineRequest_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportVirtualMachineRequest_LabelsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportVirtualMachineRequest_LabelsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ImportVirtualMachineRequest_LabelsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: ImportVirtualMachineRequest_LabelsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ImportVirtualMachineRequest_LabelsEntry>, I>>(
+    base?: I,
+  ): ImportVirtualMachineRequest_LabelsEntry {
+    return ImportVirtualMachineRequest_LabelsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ImportVirtualMachineRequest_LabelsEntry>, I>>(
+    object: I,
+  ): ImportVirtualMachineRequest_LabelsEntry {
+    const message = createBaseImportVirtualMachineRequest_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseImportVirtualMachineResponse(): ImportVirtualMachineResponse {
+  return { virtualMachine: undefined, placementReport: undefined, operation: "", session: "", disks: [] };
+}
+
+export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineResponse> = {
+  encode(message: ImportVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    if (message.placementReport !== undefined) {
+      PlacementReport.encode(message.placementReport, writer.uint32(18).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(26).string(message.operation);
+    }
+    if (message.session !== "") {
+      writer.uint32(34).string(message.session);
+    }
+    for (const v of message.disks) {
+      ImportProgress.encode(v!, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.placementReport = PlacementReport.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.disks.push(ImportProgress.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ImportVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+      placementReport: isSet(object.placementReport)
+        ? PlacementReport.fromJSON(object.placementReport)
+        : isSet(object.placement_report)
+        ? PlacementReport.fromJSON(object.placement_report)
+        : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      session: isSet(object.session) ? globalThis.String(object.session) : "",
+      disks: globalThis.Array.isArray(object?.disks) ? object.disks.map((e: any) => ImportProgress.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: ImportVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    if (message.placementReport !== undefined) {
+      obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.session !== "") {
+      obj.session = message.session;
+    }
+    if (message.disks?.length) {
+      obj.disks = message.disks.map((e) => ImportProgress.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ImportVirtualMachineResponse>, I>>(base?: I): ImportVirtualMachineResponse {
+    return ImportVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ImportVirtualMachineResponse>, I>>(object: I): ImportVirtualMachineResponse {
+    const message = createBaseImportVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
+      ? PlacementReport.fromPartial(object.placementReport)
+      : undefined;
+    message.operation = object.operation ?? "";
+    message.session = object.session ?? "";
+    message.disks = object.disks?.map((e) => ImportProgress.fromPartial(e)) || [];
     return message;
   },
 };
@@ -9145,6 +9594,51 @@ export const VirtualMachineServiceService = {
       Buffer.from(CloneVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CloneVirtualMachineResponse => CloneVirtualMachineResponse.decode(value),
   },
+  /**
+   * Creates a stopped VM whose blank volumes the caller then fills with WriteImportChunk. Repeating
+   * the request takes a running import over. ALREADY_EXISTS for any other VM of that name.
+   */
+  importVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/ImportVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ImportVirtualMachineRequest): Buffer =>
+      Buffer.from(ImportVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ImportVirtualMachineRequest => ImportVirtualMachineRequest.decode(value),
+    responseSerialize: (value: ImportVirtualMachineResponse): Buffer =>
+      Buffer.from(ImportVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ImportVirtualMachineResponse => ImportVirtualMachineResponse.decode(value),
+  },
+  /**
+   * Writes a range of an imported disk; up to 16 calls for a disk can run at once. ABORTED for an
+   * old session, FAILED_PRECONDITION if the import has ended or the volume cannot be written.
+   */
+  writeImportChunk: {
+    path: "/keelson.v1.VirtualMachineService/WriteImportChunk" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: WriteImportChunkRequest): Buffer =>
+      Buffer.from(WriteImportChunkRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): WriteImportChunkRequest => WriteImportChunkRequest.decode(value),
+    responseSerialize: (value: WriteImportChunkResponse): Buffer =>
+      Buffer.from(WriteImportChunkResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): WriteImportChunkResponse => WriteImportChunkResponse.decode(value),
+  },
+  /**
+   * Stores where an import can resume, or ends its copy. ABORTED for an old session,
+   * FAILED_PRECONDITION if complete is set before all disks are copied.
+   */
+  recordImportProgress: {
+    path: "/keelson.v1.VirtualMachineService/RecordImportProgress" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RecordImportProgressRequest): Buffer =>
+      Buffer.from(RecordImportProgressRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RecordImportProgressRequest => RecordImportProgressRequest.decode(value),
+    responseSerialize: (value: RecordImportProgressResponse): Buffer =>
+      Buffer.from(RecordImportProgressResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RecordImportProgressResponse => RecordImportProgressResponse.decode(value),
+  },
   /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
   protectVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/ProtectVirtualMachine" as const,
@@ -9269,6 +9763,21 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
    * the same source. RESOURCE_EXHAUSTED if a pool or quota is too small.
    */
   cloneVirtualMachine: handleUnaryCall<CloneVirtualMachineRequest, CloneVirtualMachineResponse>;
+  /**
+   * Creates a stopped VM whose blank volumes the caller then fills with WriteImportChunk. Repeating
+   * the request takes a running import over. ALREADY_EXISTS for any other VM of that name.
+   */
+  importVirtualMachine: handleUnaryCall<ImportVirtualMachineRequest, ImportVirtualMachineResponse>;
+  /**
+   * Writes a range of an imported disk; up to 16 calls for a disk can run at once. ABORTED for an
+   * old session, FAILED_PRECONDITION if the import has ended or the volume cannot be written.
+   */
+  writeImportChunk: handleUnaryCall<WriteImportChunkRequest, WriteImportChunkResponse>;
+  /**
+   * Stores where an import can resume, or ends its copy. ABORTED for an old session,
+   * FAILED_PRECONDITION if complete is set before all disks are copied.
+   */
+  recordImportProgress: handleUnaryCall<RecordImportProgressRequest, RecordImportProgressResponse>;
   /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
   protectVirtualMachine: handleUnaryCall<ProtectVirtualMachineRequest, ProtectVirtualMachineResponse>;
   /** Reports a VM's status; called by its engine. */
@@ -9476,6 +9985,63 @@ export interface VirtualMachineServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CloneVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Creates a stopped VM whose blank volumes the caller then fills with WriteImportChunk. Repeating
+   * the request takes a running import over. ALREADY_EXISTS for any other VM of that name.
+   */
+  importVirtualMachine(
+    request: ImportVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: ImportVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  importVirtualMachine(
+    request: ImportVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ImportVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  importVirtualMachine(
+    request: ImportVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ImportVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Writes a range of an imported disk; up to 16 calls for a disk can run at once. ABORTED for an
+   * old session, FAILED_PRECONDITION if the import has ended or the volume cannot be written.
+   */
+  writeImportChunk(
+    request: WriteImportChunkRequest,
+    callback: (error: ServiceError | null, response: WriteImportChunkResponse) => void,
+  ): ClientUnaryCall;
+  writeImportChunk(
+    request: WriteImportChunkRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: WriteImportChunkResponse) => void,
+  ): ClientUnaryCall;
+  writeImportChunk(
+    request: WriteImportChunkRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: WriteImportChunkResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Stores where an import can resume, or ends its copy. ABORTED for an old session,
+   * FAILED_PRECONDITION if complete is set before all disks are copied.
+   */
+  recordImportProgress(
+    request: RecordImportProgressRequest,
+    callback: (error: ServiceError | null, response: RecordImportProgressResponse) => void,
+  ): ClientUnaryCall;
+  recordImportProgress(
+    request: RecordImportProgressRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RecordImportProgressResponse) => void,
+  ): ClientUnaryCall;
+  recordImportProgress(
+    request: RecordImportProgressRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RecordImportProgressResponse) => void,
   ): ClientUnaryCall;
   /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
   protectVirtualMachine(

@@ -1,0 +1,102 @@
+/**
+ * Polls the coordinator for chunks while the node has an import. Only volumes that the desired
+ * state names are written, so a late chunk cannot reach the disk of a guest.
+ */
+import { errorChain } from '@keelson/shared/errors'
+import { IMPORT_CHUNK } from '@keelson/shared/node-items'
+import { sleep } from '@keelson/shared/runtime'
+import type {
+  DriverContext,
+  ImportedChunk,
+  ImportedChunkResult,
+  ItemDriver,
+  NodeDriverDeps,
+} from '../../reconcile/index.ts'
+import { alignedBuffer, type BlockDevice, openBlockDevice } from '../transfer/index.ts'
+import { writeChunk } from './write.ts'
+
+/** Chunks in flight, for all imports of the node together. */
+const WORKERS = 4
+const RETRY_MS = 1_000
+
+/** A device stays open while writes overlap, because udev probes it at each close. */
+interface OpenVolume {
+  readonly device: Promise<BlockDevice>
+  writers: number
+}
+
+/** The import driver of a real node. */
+export function createImportDriver(
+  poll: NodeDriverDeps['pollImport'],
+  { clock, log, signal: stopped, storage, wake }: DriverContext,
+): ItemDriver<'volumeImport'> {
+  const open = new Map<string, OpenVolume>()
+  let writable: ReadonlySet<string> = new Set()
+  let polling: AbortController | undefined
+  let workers: Promise<unknown> = Promise.resolve()
+
+  async function write(chunk: ImportedChunk, buffer: Buffer): Promise<ImportedChunkResult> {
+    const { id, volumeUid } = chunk
+    const path = writable.has(volumeUid) && storage?.writableDevice(volumeUid)
+    if (!path) return { id, written: false, error: '' }
+    const volume = open.get(volumeUid) ?? { device: openBlockDevice(path, 'write'), writers: 0 }
+    open.set(volumeUid, volume)
+    volume.writers++
+    try {
+      await writeChunk(await volume.device, chunk, buffer)
+      return { id, written: true, error: '' }
+    } catch (error) {
+      log.warn({ path, err: error }, 'cannot write an imported chunk')
+      return { id, written: false, error: errorChain(error) }
+    } finally {
+      if (--volume.writers === 0) {
+        open.delete(volumeUid)
+        await volume.device.then((device) => device[Symbol.asyncDispose]()).catch(() => undefined)
+        if (!writable.has(volumeUid)) wake(volumeUid)
+      }
+    }
+  }
+
+  async function work(signal: AbortSignal): Promise<void> {
+    const buffer = alignedBuffer(IMPORT_CHUNK.maxDataBytes)
+    let result: ImportedChunkResult | undefined
+    while (!signal.aborted) {
+      // If a result is lost, the client sends its chunk again.
+      const chunk: ImportedChunk | undefined = await poll(result, signal).catch((error) => {
+        log.debug({ err: error }, 'cannot poll for imported chunks')
+        return undefined
+      })
+      result = chunk && (await write(chunk, buffer))
+      if (!chunk) await sleep(clock, RETRY_MS, signal).catch(() => undefined)
+    }
+  }
+
+  return {
+    mode: 'Item',
+    kind: 'volumeImport',
+    capabilities: () => ['volumeImport'],
+    accept(items) {
+      const present = [...items.values()].filter(({ desired }) => desired.intent === 'Present')
+      writable = new Set(present.map(({ desired }) => desired.uid))
+      if (writable.size === 0) {
+        polling?.abort()
+        polling = undefined
+      } else if (!polling) {
+        polling = new AbortController()
+        const signal = AbortSignal.any([stopped, polling.signal])
+        workers = Promise.all([workers, ...Array.from({ length: WORKERS }, () => work(signal))])
+      }
+    },
+    async plan({ intent, uid }) {
+      const closing = open.has(uid) ? 'Pending' : 'Absent'
+      return {
+        report: { phase: intent === 'Present' ? 'Ready' : closing, message: '', status: {} },
+      }
+    },
+    // No plan has a step.
+    perform: async () => undefined,
+    async close() {
+      await workers
+    },
+  }
+}

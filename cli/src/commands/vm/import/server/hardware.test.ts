@@ -1,0 +1,157 @@
+import { readFileSync } from 'node:fs'
+import { Network, VirtualMachineSpec } from '@keelson/shared/api'
+import { expect, it } from 'vitest'
+import { type ImportFlags, importFlags } from '../spec.ts'
+import { findListedVm, importedName } from './connect.ts'
+import { chooseDisks, hardwareOmissions, serverVmSpec } from './hardware.ts'
+import { mapInterfaces } from './interfaces.ts'
+import { readLibvirtVm } from './libvirt-vm.ts'
+import { readProxmoxVm } from './proxmox-vm.ts'
+import type { SourceVm } from './source.ts'
+
+const NO_FLAGS = Object.fromEntries(
+  Object.entries(importFlags).map(([name, { absent }]) => [name, absent]),
+) as ImportFlags
+const VLAN = { kind: 'NETWORK_KIND_VLAN', vlanId: 20, subnets: [{ cidr: '10.20.0.0/24' }] }
+const DMZ = Network.fromJSON({ meta: { name: 'dmz' }, spec: VLAN })
+const NETWORKS = [DMZ, Network.fromJSON({ meta: { name: 'lan' }, spec: {} })]
+
+function testdata(name: string): string {
+  return readFileSync(new URL(`testdata/${name}`, import.meta.url), 'utf8')
+}
+
+function convert(
+  vm: SourceVm,
+  given: Partial<ImportFlags> = {},
+): { spec: unknown; notKept: string[] } {
+  const flags = { ...NO_FLAGS, ...given }
+  const disks = chooseDisks(vm, flags).map((disk) => ({ ...disk, sizeBytes: 2 ** 20 }))
+  const { interfaces, omissions } = mapInterfaces(vm.interfaces, flags, NETWORKS)
+  const spec = serverVmSpec(vm, flags, {
+    firmware: vm.firmware,
+    disks,
+    interfaces,
+    cloudInit: undefined,
+  })
+  return {
+    spec: VirtualMachineSpec.toJSON(spec),
+    notKept: [...vm.omissions, ...omissions, ...hardwareOmissions(vm, flags)],
+  }
+}
+
+it('converts a Proxmox VM with snapshots, pending changes, EFI, TPM and cloud-init disks', () => {
+  const text = testdata('windows.conf')
+  const vm = readProxmoxVm(text)
+  expect(readProxmoxVm(`\ufeff${text.replaceAll('\n', '\r\n')}`)).toEqual(vm)
+  expect(vm).toMatchObject({
+    problems: [],
+    startsAtBoot: true,
+    uefiVariables: { name: 'local-lvm:vm-101-disk-0' },
+    tpmState: { name: 'local-lvm:vm-101-disk-2' },
+  })
+  const { notKept, spec } = convert(vm, { mapNetwork: [['vmbr1', 'lan']] })
+  expect(spec).toMatchObject({
+    compute: {
+      vcpus: 6,
+      memoryBytes: String(2 ** 33),
+      firmware: 'FIRMWARE_UEFI_SECURE_BOOT',
+      tpm: true,
+      guestOs: 'GUEST_OS_WINDOWS',
+    },
+    disks: [
+      { name: 'scsi2', bus: 'DISK_BUS_SCSI' },
+      { name: 'ide2', bus: 'DISK_BUS_SATA', readOnly: true },
+      { name: 'scsi1' },
+      { name: 'scsi10', readOnly: true },
+    ],
+    interfaces: [
+      {
+        network: 'dmz',
+        macAddress: 'bc:24:11:0a:0b:0c',
+        ipAddresses: ['10.20.0.7'],
+        limitBitsPerSecond: '104857600',
+      },
+      { network: 'lan', macAddress: 'bc:24:11:0a:0b:0d', model: 'INTERFACE_MODEL_E1000E' },
+    ],
+  })
+  expect(notKept.map((line) => line.split(';')[0])).toEqual([
+    'description: the notes',
+    'cpu: the CPU type and flags',
+    'hostpci0: PCI passthrough',
+    'net0: firewall rules',
+    'scsi1: mbps_rd=50',
+    'unused0: a detached disk, whose data is not copied',
+    'snapshots: before-update',
+    'pending changes: delete net2, memory',
+    'sockets: the CPU topology',
+    'ide0: the cloud-init drive',
+    'net2: the e1000 adapter',
+    'net10: the disconnected interface on vmbr0',
+    'ide2: the ide bus',
+    'the order of the scsi disks',
+    'PCI addresses, and so interface names such as ens18',
+    'the SMBIOS UUID and strings, and the disk names in /dev/disk/by-id',
+  ])
+})
+
+it.each<[string, object]>([
+  ['', { vcpus: 1, memoryBytes: 2 ** 29, firmware: 'bios', isQ35: false, hasLocalClock: false }],
+  ['smp: 2\ncores: 3', { vcpus: 6 }],
+  ['bios: ovmf\nefidisk0: a:b,pre-enrolled-keys=1', { firmware: 'uefi' }],
+  ['efidisk0: a:b,efitype=4m', { firmware: 'bios', uefiVariables: undefined }],
+  ['tpmstate0: a:b', { hasTpm: true, tpmState: undefined }],
+  ['ostype: wxp\nlocaltime: 0', { isWindows: true, hasLocalClock: false }],
+  ['scsi0: a:b', { omissions: [expect.stringContaining('the lsi controller')] }],
+  ['future-key: secret', { omissions: ['future-key: this option'] }],
+  ['lock: suspended\nvmstate: a:b', { problems: [expect.stringContaining('hibernated')] }],
+  ['lock: backup', { problems: [expect.stringContaining('(backup)')] }],
+  ['arch: aarch64', { problems: [expect.stringContaining('only x86')] }],
+])('reads the Proxmox options %j', (text, expected) => {
+  expect(readProxmoxVm(text)).toMatchObject(expected)
+})
+
+it.each([
+  ['bootdisk: virtio0', 'virtio0 ide2 scsi0'],
+  ['bootdisk: virtio0\nboot: dc', 'ide2 virtio0 scsi0'],
+  ['bootdisk: virtio0\nboot: order=scsi0', 'scsi0 virtio0 ide2'],
+])('orders the disks for %j', (boot, order) => {
+  const vm = readProxmoxVm(`scsi0: a:b\nvirtio0: a:c\ncdrom: a:iso/d.iso\n${boot}`)
+  expect(chooseDisks(vm, NO_FLAGS).map(({ name }) => name)).toEqual(order.split(' '))
+})
+
+it('converts a libvirt domain', () => {
+  const vm = { ...readLibvirtVm(testdata('desktop.xml')), startsAtBoot: false }
+  expect(vm.uefiVariables?.name).toBe('/var/lib/libvirt/qemu/nvram/R&D_VARS.fd')
+  expect(vm.disks).toMatchObject([
+    { image: { pool: 'default', name: 'data.qcow2', format: 'qcow2' } },
+    { image: { name: '/srv/top.qcow2', backingFiles: ['/dev/vg/base'] } },
+    { problem: expect.stringContaining('network disk') },
+  ])
+  const network = [{ network: 'dmz', macAddress: '', ipAddresses: ['10.20.0.9'] }]
+  const { notKept, spec } = convert(vm, { skipDisk: ['vdb'], network })
+  expect(spec).toMatchObject({
+    compute: { vcpus: 2, memoryBytes: String(2 ** 32), firmware: 'FIRMWARE_UEFI', tpm: true },
+    disks: [{ name: 'vda' }, { name: 'hdb', bus: 'DISK_BUS_SATA' }],
+    interfaces: [
+      { network: 'dmz', macAddress: '52:54:00:00:00:01', ipAddresses: ['10.20.0.9'] },
+      { network: 'lan', macAddress: '52:54:00:00:00:02', model: 'INTERFACE_MODEL_E1000E' },
+    ],
+  })
+  expect(notKept.join()).toMatch(/sound.*shareable.*filterref.*spice.*vdb: skipped.*UTC.*i440FX/)
+})
+
+it('refuses what it would have to guess', () => {
+  const vm = readProxmoxVm('memory: lots\nnet0: virtio,bridge=lan,tag=20')
+  const flags: ImportFlags = { ...NO_FLAGS, mapNetwork: [['lan', 'lan']] }
+  expect(mapInterfaces(vm.interfaces, flags, [DMZ, ...NETWORKS]).problems).toHaveLength(1)
+  expect(() => convert(vm)).toThrow('no usable CPU count or memory size')
+  expect(() => convert(vm, { skipDisk: ['scsi9'] })).toThrow('no disk "scsi9"')
+})
+
+it('gives each VM of a server its own valid name', () => {
+  const all = ['web', 'web', 'DB_1.example', '日本'].map((name, id) => ({ id: `10${id}`, name }))
+  const names = all.map((vm) => importedName(vm, all))
+  expect(names).toEqual(['web-100', 'web-101', 'db-1-example', 'vm-103'])
+  expect(names.map((name) => findListedVm(all, name))).toEqual(all)
+  expect(() => findListedVm(all, 'web')).toThrow('several VMs')
+})

@@ -1,0 +1,97 @@
+/** Inspects a source VM's disks and firmware, and decides what the new VM will be. */
+import type { CloudInit, Network, VirtualMachineSpec } from '@keelson/shared/api'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import type { RemoteHost } from '@keelson/shared/exec'
+import type { Session } from '../../../../verb/index.ts'
+import type { ImportFlags } from '../spec.ts'
+import { importFirmware } from './firmware.ts'
+import { chooseDisks, hardwareOmissions, serverVmSpec } from './hardware.ts'
+import { mapInterfaces } from './interfaces.ts'
+import { runRemote } from './remote.ts'
+import { openRemoteDisk } from './remote-disk.ts'
+import { type DiskReader, joinClusters } from './segments.ts'
+import type { ImageRef, SourceDisk, SourceServer, SourceVm } from './source.ts'
+
+/** What all VMs of one command share. */
+export interface ImportContext {
+  readonly session: Session
+  readonly flags: ImportFlags
+  readonly host: RemoteHost
+  readonly server: SourceServer
+  /** The owner of the new VMs; empty for the administrator. */
+  readonly tenant: string
+  /** Those that the tenant may use, its own first. */
+  readonly networks: readonly Network[]
+  readonly cloudInit: CloudInit | undefined
+}
+
+/** The new VM and its data. */
+export interface ImportPlan {
+  readonly spec: VirtualMachineSpec
+  /** By the name of the disk. */
+  readonly readers: ReadonlyMap<string, DiskReader>
+  /** The start of the firmware volume. */
+  readonly firmware: Buffer
+  readonly omissions: readonly string[]
+  readonly problems: readonly string[]
+}
+
+/** Holds a variable store or a TPM's state. */
+const FIRMWARE_FILE = { offsetBytes: 0, lengthBytes: 640 * 1024 } as const
+
+/** Collects all problems instead of stopping at the first. The readers last as long as `cleanup`. */
+export async function planImport(
+  context: ImportContext,
+  id: string,
+  vm: SourceVm,
+  cleanup: AsyncDisposableStack,
+): Promise<ImportPlan> {
+  const { cloudInit, flags, host, networks, server } = context
+  const notStopped = await server.whyNotStopped(id)
+  const problems = [notStopped ?? [], vm.problems].flat()
+
+  async function open({ image, problem }: SourceDisk): Promise<DiskReader> {
+    if (problem) throw new KeelsonError('FAILED_PRECONDITION', problem)
+    return openRemoteDisk(host, await server.locate(image, cleanup), image.backingFiles)
+  }
+
+  async function readFirmware(image: ImageRef): Promise<Buffer> {
+    const location = await server.locate(image, cleanup)
+    // libvirt creates these files at the first start.
+    const script = 'case $1 in /*) [ -s "$1" ] || [ -b "$1" ] || echo missing; esac'
+    if (await runRemote(host, { action: 'find the firmware', script, args: [location.path] }))
+      return Buffer.alloc(0)
+    return joinClusters(await (await openRemoteDisk(host, location)).read(FIRMWARE_FILE))
+  }
+
+  const readers = new Map<string, DiskReader>()
+  const disks: (SourceDisk & { readonly sizeBytes: number })[] = []
+  for (const disk of chooseDisks(vm, flags)) {
+    try {
+      const reader = await open(disk)
+      readers.set(disk.name, reader)
+      disks.push({ ...disk, sizeBytes: reader.sizeBytes })
+    } catch (error) {
+      if (!isCode(error, 'FAILED_PRECONDITION')) throw error
+      const { details, message } = KeelsonError.from(error)
+      const skip = disk.isCd ? '--skip-cds' : `--skip-disk ${disk.name}`
+      problems.push([`${disk.name}: ${message}`, ...details, `${skip} leaves it out`].join('; '))
+    }
+  }
+  // A running QEMU has locked the firmware's files.
+  const firmware = await importFirmware(vm, flags, notStopped ? undefined : readFirmware)
+  const mapped = mapInterfaces(vm.interfaces, flags, networks)
+  const { interfaces } = mapped
+  return {
+    spec: serverVmSpec(vm, flags, { firmware: firmware.kind, disks, interfaces, cloudInit }),
+    readers,
+    firmware: firmware.content,
+    omissions: [
+      vm.omissions,
+      firmware.omissions,
+      mapped.omissions,
+      hardwareOmissions(vm, flags),
+    ].flat(),
+    problems: [...problems, ...mapped.problems],
+  }
+}

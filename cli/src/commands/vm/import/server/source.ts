@@ -1,0 +1,90 @@
+/** What an import needs to know about a Proxmox or libvirt server and its VMs. */
+
+/** A disk image, as the VM's configuration names it. */
+export interface ImageRef {
+  /** A path, a Proxmox volume ID, or a volume of a libvirt pool. */
+  readonly name: string
+  readonly pool?: string | undefined
+  /** Never probed, because a guest can write any header to its raw disk. */
+  readonly format: string
+  /** The backing files that the configuration declares, if it does. */
+  readonly backingFiles?: readonly string[] | undefined
+}
+
+/** A disk image, as qemu-img on the server opens it. */
+export interface ImageLocation {
+  readonly path: string
+  readonly format: string
+}
+
+/** A hard disk, or a drive with a CD image. */
+export interface SourceDisk {
+  /** Such as "scsi0" or "vda". */
+  readonly name: string
+  readonly bus: string
+  readonly isCd: boolean
+  readonly isReadOnly: boolean
+  /** Lower boots first; infinite for a disk that is no boot device. */
+  readonly bootOrder: number
+  readonly image: ImageRef
+  /** Why it cannot be read. */
+  readonly problem?: string | undefined
+}
+
+/** A network interface. */
+export interface SourceInterface {
+  readonly name: string
+  /** A bridge, a libvirt network or a host interface. */
+  readonly bridge: string
+  readonly vlan: number | undefined
+  readonly macAddress: string
+  readonly model: string
+  readonly isConnected: boolean
+  /** The guest's static addresses, as far as the server knows them. */
+  readonly ipAddresses: readonly string[]
+  readonly limitBitsPerSecond?: number | undefined
+}
+
+/** The values of `--firmware`. */
+export type FirmwareKind = 'bios' | 'uefi' | 'uefi-secure-boot'
+
+/** A VM's configuration. */
+export interface SourceVm {
+  /** Empty if it has none. */
+  readonly uuid: string
+  readonly vcpus: number
+  readonly memoryBytes: number
+  /** The UEFI variables have the last word on Secure Boot. */
+  readonly firmware: FirmwareKind
+  readonly uefiVariables: ImageRef | undefined
+  readonly hasTpm: boolean
+  readonly tpmState: ImageRef | undefined
+  readonly isWindows: boolean
+  readonly hasLocalClock: boolean
+  readonly isQ35: boolean
+  readonly startsAtBoot: boolean
+  /** In the order of their addresses. */
+  readonly disks: readonly SourceDisk[]
+  readonly interfaces: readonly SourceInterface[]
+  /** What the new VM will lack, in this server's terms. */
+  readonly omissions: readonly string[]
+  /** Why it cannot be imported. */
+  readonly problems: readonly string[]
+}
+
+/** A VM in the server's list. */
+export interface ListedVm {
+  /** The VMID, or libvirt's UUID. */
+  readonly id: string
+  readonly name: string
+}
+
+/** A server. No method changes a VM or its data. */
+export interface SourceServer {
+  list(): Promise<readonly ListedVm[]>
+  describe(id: string): Promise<SourceVm>
+  /** Why the VM's disks are not at rest, and what to do; undefined if it is shut down. */
+  whyNotStopped(id: string): Promise<string | undefined>
+  /** The image is readable until `cleanup` is disposed. */
+  locate(image: ImageRef, cleanup: AsyncDisposableStack): Promise<ImageLocation>
+}

@@ -1,0 +1,127 @@
+/** Starts or resumes an import, and stores its client's progress. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  RESTORING,
+  setCondition,
+  type VirtualMachineDiskStatus,
+  type VirtualMachineSpec,
+} from '@keelson/shared/model'
+import { startOperation } from '../../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type ImportedDisk,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { includeDecision } from '../../common/compose.ts'
+import { refusePrecondition, refuseVolume } from '../../common/refuse.ts'
+import { refuseField } from '../../common/rules.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
+import { decideCreateVirtualMachine } from '../vm/create.ts'
+import { findImport, findImportedDisk, isImporting, withImport } from './lookup.ts'
+
+const MAX_CHECKSUM_LENGTH = 128
+
+/** Creates a stopped VM with blank volumes. A repeated request takes the running import over. */
+export function decideImportVm(
+  state: StateView,
+  command: CommandOf<'ImportVirtualMachine'>,
+): Decision {
+  const { name, spec, stamp } = command
+  checkImportable(spec)
+  const existing: VmRecord | undefined = state.virtualMachines.get(name)
+  if (existing && (!existing.diskImport || existing.diskImport.isInterrupted))
+    throw new KeelsonError('ALREADY_EXISTS', `VM "${name}" exists`, {
+      details: ['an import never overwrites data: choose another name'],
+    })
+  const draft = createDraft(state, stamp)
+  const outcome = includeDecision(draft, (trial) =>
+    decideCreateVirtualMachine(trial, { ...command, type: 'CreateVirtualMachine' }),
+  )
+  const subject = `vm/${name}`
+  const session = stamp.uid
+  if (isImporting(existing)) {
+    draft.put('virtualMachine', name, withImport(existing, { session }))
+    const operation = state.runningOperation('VirtualMachineImport', subject)!.meta.name
+    return draft.decision({ name, operation })
+  }
+  const vm = draft.get('virtualMachine', name)!
+  const disks = vm.status.disks.map((disk) => reserveVolume(draft, disk))
+  draft.put('virtualMachine', name, { ...vm, diskImport: { stage: 'Preparing', session, disks } })
+  const operation = startOperation(draft, 'VirtualMachineImport', subject, 'creating the volumes')
+  return draft.decision({ ...outcome, operation })
+}
+
+/** An import that fails deletes the VM and all its disks. */
+function checkImportable({ deletionProtection, disks, runPolicy }: VirtualMachineSpec): void {
+  if (runPolicy !== 'Halted')
+    refuseField('spec.run_policy', 'must be HALTED; start the VM after the import')
+  if (deletionProtection) refuseField('spec.deletion_protection', 'set it after the import')
+  for (const [index, { source }] of disks.entries()) {
+    const path = `spec.disks[${index}]`
+    if (source.type === 'Volume') refuseField(path, 'attach existing volumes after the import')
+    const { keep, spec } = source.newVolume
+    if (spec.image || spec.sourceSnapshot) refuseField(path, 'must be a blank volume')
+    if (keep || spec.deletionProtection)
+      refuseField(path, 'cannot be kept or protected until the import has ended')
+  }
+}
+
+function reserveVolume(draft: Draft, disk: VirtualMachineDiskStatus): ImportedDisk {
+  const volume = draft.get('volume', disk.volume)!
+  const node =
+    dataReplicas(volume).find((one) =>
+      draft.state.nodes.get(one.node)?.status.capabilities.includes('volumeImport'),
+    )?.node ??
+    refuseVolume(volume, 'cannot be imported: its nodes are simulated, or need an agent upgrade')
+  const conditions = setCondition(
+    volume.status.conditions,
+    { type: RESTORING, status: 'True', reason: 'VirtualMachineImport', message: 'being imported' },
+    draft.stamp.now,
+  )
+  // Any value of `filesystem` keeps the storage class from ever formatting the volume.
+  putVolume(draft, withStatus(volume, { conditions, filesystem: '' }))
+  return {
+    disk: disk.name,
+    volume: disk.volume,
+    uid: volume.meta.uid,
+    sizeBytes: volume.spec.sizeBytes,
+    node,
+    copiedBytes: 0,
+    checksum: '',
+  }
+}
+
+/** Stores where a client can resume. With `complete`, the nodes close the volumes. */
+export function decideRecordImportProgress(
+  state: StateView,
+  command: CommandOf<'RecordImportProgress'>,
+): Decision {
+  const { complete, name, session, stamp } = command
+  const vm = findImport(state, name, session)
+  const { stage } = vm.diskImport
+  const draft = createDraft(state, stamp)
+  if (stage === 'Closing' && complete) return draft.decision({ name })
+  if (stage !== 'Copying' && vm.diskImport.disks.length > 0)
+    refusePrecondition(`the import of VM "${name}" is ${stage.toLowerCase()} its volumes`)
+  for (const [index, { checksum, copiedBytes, disk }] of command.disks.entries()) {
+    if (copiedBytes > findImportedDisk(vm, disk).sizeBytes)
+      refuseField(`disks[${index}].copied_bytes`, 'exceeds the size of the disk')
+    if (checksum.length > MAX_CHECKSUM_LENGTH)
+      refuseField(`disks[${index}].checksum`, `has more than ${MAX_CHECKSUM_LENGTH} characters`)
+  }
+  const disks = vm.diskImport.disks.map((one) => ({
+    ...one,
+    ...command.disks.find(({ disk }) => disk === one.disk),
+  }))
+  if (complete) {
+    const partial = disks.find(({ copiedBytes, sizeBytes }) => copiedBytes < sizeBytes)
+    if (partial) refusePrecondition(`disk "${partial.disk}" of VM "${name}" is not fully copied`)
+    for (const { node } of disks) if (state.nodes.has(node)) draft.touchNode(node)
+  }
+  draft.put('virtualMachine', name, withImport(vm, { disks, stage: complete ? 'Closing' : stage }))
+  return draft.decision({ name })
+}

@@ -1,0 +1,182 @@
+/**
+ * The state machine of an import. One that fails or is cancelled deletes its VM, whose volumes hold
+ * partial data.
+ *
+ *   Preparing   the replicas are created, and each volume is attached on one node
+ *   Copying     the client sends chunks; it may leave and return
+ *   Closing     the nodes confirm that no write is in flight, and the volumes are detached
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  formatSize,
+  type Operation,
+  RESTORING,
+  subjectName,
+  type Volume,
+} from '@keelson/shared/model'
+import {
+  copyTimeMs,
+  externalStep,
+  type NodeLoss,
+  type OperationType,
+  type Reaction,
+  recordProgress,
+  type StepResult,
+  type Wait,
+} from '../../../operations/index.ts'
+import type { DiskImport, Draft, ImportedDisk, StateView } from '../../../state/index.ts'
+import { includeDecision } from '../../common/compose.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
+import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
+import { replicaWaits } from '../../storage/replica/waits.ts'
+import { decideAttachVolume, detachFrom, isReplicated } from '../../storage/volume/attach.ts'
+import { discardImportedVm } from '../vm/delete.ts'
+import { type ImportingVm, isImporting, withImport } from './lookup.ts'
+
+/** The operation type. */
+export const vmImportOperation: OperationType<ImportingVm, DiskImport['stage']> = {
+  kind: 'VirtualMachineImport',
+  find(draft, operation) {
+    const vm = draft.get('virtualMachine', subjectName(operation))
+    return isImporting(vm) ? vm : undefined
+  },
+  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
+  stageOf: ({ diskImport }) => diskImport.stage,
+  stages: {
+    Preparing: { Failed: failOnLoss, Copying: startCopying, Cancelled: abandon },
+    Copying: { Failed: failOnLoss, Closing: externalStep, Cancelled: abandon },
+    Closing: { Failed: failOnLoss, Succeeded: finish, Cancelled: abandon },
+  },
+  claims: ({ diskImport }) =>
+    diskImport.disks.map(({ volume }) => ({
+      subject: `volume/${volume}`,
+      activity: 'restoring',
+      description: 'it is being imported',
+    })),
+  waitingFor,
+  onNodeLost: { Preparing: onNodeLost, Copying: onNodeLost, Closing: onNodeLost },
+  advance,
+  percentOf: (vm) => Math.floor((99 * total(vm, 'copiedBytes')) / (total(vm, 'sizeBytes') || 1)),
+}
+
+function total({ diskImport }: ImportingVm, field: 'copiedBytes' | 'sizeBytes'): number {
+  return diskImport.disks.reduce((sum, disk) => sum + disk[field], 0)
+}
+
+function waitingFor(state: StateView, vm: ImportingVm): readonly Wait[] {
+  const { disks, stage } = vm.diskImport
+  const action = { Preparing: 'open', Copying: 'write', Closing: 'close' }[stage]
+  const writers = disks
+    .filter((disk) => stage !== 'Closing' || !isReleased(state, disk))
+    .map(({ node, volume }): Wait => ({ reason: `${node} to ${action} volume "${volume}"`, node }))
+  if (stage === 'Closing') return writers
+  if (stage === 'Preparing') {
+    const volumes = disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+    return [...volumes.flatMap((volume) => replicaWaits(state, volume)), ...writers]
+  }
+  const client: Wait = {
+    reason: 'the client to send the disks',
+    remedy: 'if it was interrupted, repeat its "keelson vm import"',
+    // The client's final check reads the whole source without progress, but only locally.
+    expectedMs: copyTimeMs(total(vm, 'sizeBytes')) / 10,
+  }
+  return [client, ...writers]
+}
+
+function onNodeLost(draft: Draft, vm: ImportingVm, loss: NodeLoss): Reaction<ImportingVm> {
+  const isPeer = vm.diskImport.disks.every(({ node }) => node !== loss.node)
+  if (isPeer && loss.cause === 'deleted') return { action: 'continue', record: vm }
+  abandon(draft, vm)
+  return { action: 'fail', record: vm, message: loss.message }
+}
+
+function failOnLoss(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
+  const failure = vm.diskImport.isInterrupted
+    ? 'the cluster state was restored while it was running; unless it had completed, delete the VM and import it again'
+    : vm.diskImport.disks.map((disk) => lossOf(draft, disk)).find(Boolean)
+  if (!failure) return undefined
+  abandon(draft, vm)
+  return [vm, failure]
+}
+
+function lossOf(draft: Draft, { node, uid, volume: name }: ImportedDisk): string | undefined {
+  const volume = draft.get('volume', name)
+  if (volume?.meta.uid !== uid) return `volume "${name}" was deleted`
+  const replica = volume.status.replicas.find((one) => one.node === node)
+  if (replica && replica.phase !== 'Deleting') return undefined
+  return `volume "${name}" lost its replica on ${node}`
+}
+
+/** In a restored cluster state, the VM may have been complete and in use for a long time. */
+function abandon(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
+  if (vm.diskImport.isInterrupted) release(draft, vm)
+  else discardImportedVm(draft, vm)
+  return [vm]
+}
+
+function isReady({ status }: Volume): boolean {
+  return status.replicas.every(({ phase }) => phase === 'Ready')
+}
+
+function isAttached(volume: Volume, node: string): boolean {
+  return !isReplicated(volume) || !!volume.status.attachments?.some((one) => one.node === node)
+}
+
+function startCopying(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
+  const { disks } = vm.diskImport
+  for (const disk of disks) {
+    const volume = draft.get('volume', disk.volume)!
+    if (!isReady(volume) || !isAttached(volume, disk.node)) return undefined
+  }
+  for (const { node } of disks) draft.touchNode(node)
+  return [withImport(vm, { stage: 'Copying' })]
+}
+
+function advance(draft: Draft, vm: ImportingVm, { meta }: Operation): void {
+  const { disks, stage } = vm.diskImport
+  if (stage === 'Closing') {
+    for (const { isClosed, node, volume } of disks) if (isClosed) detachFrom(draft, volume, node)
+    return recordProgress(draft, meta.name, { message: 'closing the volumes' })
+  }
+  const message =
+    disks.map((disk) => attach(draft, disk)).find(Boolean) ??
+    `copied ${formatSize(total(vm, 'copiedBytes'))} of ${formatSize(total(vm, 'sizeBytes'))}`
+  recordProgress(draft, meta.name, { message })
+}
+
+/** Returns why the volume cannot be attached yet. */
+function attach(draft: Draft, { node, volume: name }: ImportedDisk): string | undefined {
+  const volume = draft.get('volume', name)!
+  if (isAttached(volume, node)) return undefined
+  if (!isReady(volume)) return `waiting for the replicas of volume "${name}"`
+  const request = { stamp: draft.stamp, volume: name, node, sharedMs: 0, force: false }
+  try {
+    includeDecision(draft, (trial) =>
+      decideAttachVolume(trial, { type: 'AttachVolume', ...request }),
+    )
+    return undefined
+  } catch (error) {
+    if (error instanceof KeelsonError) return error.message
+    throw error
+  }
+}
+
+function isReleased(state: StateView, { isClosed, node, volume: name }: ImportedDisk): boolean {
+  const volume = state.volumes.get(name)
+  return !!isClosed && !!volume && isOnline(state, node) && !isUsedOn(volume, node)
+}
+
+function finish(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
+  if (!vm.diskImport.disks.every((disk) => isReleased(draft.state, disk))) return undefined
+  release(draft, vm)
+  return [vm, `imported ${formatSize(total(vm, 'sizeBytes'))}`]
+}
+
+function release(draft: Draft, { diskImport, ...vm }: ImportingVm): void {
+  for (const volume of diskImport.disks.flatMap((one) => draft.get('volume', one.volume) ?? [])) {
+    const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
+    putVolume(draft, withStatus(volume, { conditions }))
+  }
+  draft.put('virtualMachine', vm.meta.name, vm)
+}

@@ -1,0 +1,16 @@
+/** Defines the item that lets a node write imported data to a volume, and the limits of a write. */
+import * as v from 'valibot'
+
+/** The limits of `ImportChunk`. */
+export const IMPORT_CHUNK = {
+  alignmentBytes: 4096,
+  maxDataBytes: 2 ** 21,
+  maxLengthBytes: 2 ** 26,
+} as const
+
+/** The item "volumeImport" has the UID of its volume. It is Absent once the last write has ended. */
+export const volumeImport = {
+  noun: 'volume import',
+  spec: v.object({}),
+  status: v.object({}),
+} as const
