@@ -3,14 +3,18 @@ import type { QuorumMode, Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { connectedReplicas, replicationProfileOf } from './replication.ts'
 
-/** Quorum is enabled only if every node supports it, and by default from three voters on. */
+/**
+ * Quorum is enabled only if every node's DRBD supports it, and by default from three voters on. A
+ * node that has booted without DRBD is an absent voter, and must not turn it off for the others.
+ */
 export function needsQuorum(state: StateView, volume: Volume): boolean {
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
   const mode: QuorumMode = policy?.quorum ?? 'Auto'
   if (mode === 'Off') return false
-  const connected = connectedReplicas(state, volume)
-  if (!connected.every(({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum))
-    return false
+  const support = connectedReplicas(state, volume).map(
+    ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum,
+  )
+  if (support.includes(false) || !support.includes(true)) return false
   return mode === 'Majority' || votersOf(state, volume).length >= 3
 }
 

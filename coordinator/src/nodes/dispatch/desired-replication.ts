@@ -19,6 +19,8 @@ import {
   firstReplica,
   needsQuorum,
   parkedNode,
+  replicationAddressProblem,
+  replicationProfileOf,
   type StateView,
 } from '../../state/index.ts'
 
@@ -80,10 +82,23 @@ function tokenOf({ finishedAt, operation }: VolumeVerification): string {
 
 function desiredPeer(state: StateView, own: Replica, peer: Replica): DesiredPeer[] {
   const { drbdMinor: minor, drbdNodeId: nodeId, drbdPort: port, node, role } = peer
-  const address = state.nodes.get(node)?.status.replication?.address
-  if (node === own.node || address === undefined) return []
+  if (node === own.node) return []
   if (nodeId === undefined || minor === undefined || port === undefined) return []
-  return [{ node, nodeId, address, port, minor, role }]
+  const record = state.nodes.get(node)
+  const address =
+    record && (!replicationProfileOf(record) || replicationAddressProblem(record))
+      ? placeholderAddress(state, own.node, nodeId)
+      : record?.status.replication?.address
+  return address === undefined ? [] : [{ node, nodeId, address, port, minor, role }]
+}
+
+/**
+ * A reserved address (RFC 5737, RFC 6666) for a peer that lacks DRBD or a usable address. Leaving
+ * the peer out would make DRBD forget its vote and the blocks that it has missed.
+ */
+function placeholderAddress(state: StateView, ownNode: string, peerId: number): string {
+  const isIpv6 = state.nodes.get(ownNode)?.status.replication?.address.includes(':')
+  return `${isIpv6 ? '100::' : '203.0.113.'}${peerId + 1}`
 }
 
 /** Whether a node runs DRBD 9 while its only peer still runs 8.4, which derives its own secret. */

@@ -1,20 +1,27 @@
 /** Reports nodes that are offline, have hardware faults or deviate from their hardware profile. */
 
 import { CONFORMANT, type Node, plural, SOUND_CONDITION } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import {
+  replicationAddressProblem,
+  replicationPeerNodes,
+  type StateView,
+} from '../../state/index.ts'
 import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
 import { hardwareCases } from './hardware.ts'
 
-const casesOfNodes = createCaseFinder<Node>(({ meta, status }) => {
+const casesOfNodes = createCaseFinder<Node>((node) => {
+  const { meta, status } = node
   const { conditions, offlineSince: since, phase } = status
   const subject = `node/${meta.name}`
   const bmcProblem = status.power?.problem
+  const message = replicationAddressProblem(node)
   return [
     ...(phase === 'Offline' ? ([['HostOffline', { subject, since }]] as const) : []),
     ...failedConditionCase('HostUnsound', SOUND_CONDITION, subject, conditions),
     ...failedConditionCase('HostDeviates', CONFORMANT, subject, conditions),
     ...(bmcProblem ? ([['BmcUnusable', { subject, message: bmcProblem }]] as const) : []),
+    ...(message ? ([['NoReplicationAddress', { subject, message }]] as const) : []),
   ]
 })
 
@@ -90,7 +97,18 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       command: 'keelson node hardware {} --section nics',
     },
   ])
-  return [...ofNodes, ...ofHardware]
+  const withoutAddress: FindingGroup = {
+    reason: 'NoReplicationAddress',
+    urgency: 'Soon',
+    one: '{} has no usable replication address',
+    many: '{} nodes have no usable replication address',
+    command: 'keelson node show {}',
+    commandOfMany: 'keelson node list',
+    cases: (cases.get('NoReplicationAddress') ?? []).filter(
+      ({ subject }) => replicationPeerNodes(state, subject.slice('node/'.length)).length > 0,
+    ),
+  }
+  return [...ofNodes, withoutAddress, ...ofHardware]
 }
 
 /** What was said of a state, for as long as that is as it was. */

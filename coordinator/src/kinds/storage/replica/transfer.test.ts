@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
 import { planMoves } from '../../../placement/index.ts'
 import { RECORD_SCHEMAS } from '../../../state/index.ts'
-import { createDecideScript, createWorld, type World } from '../../../testing/index.ts'
+import { createDecideScript, createWorld, helloOf, type World } from '../../../testing/index.ts'
 
 let world: World
 
@@ -61,6 +61,13 @@ describe('an offline move', () => {
       pool('n2'),
     ),
   )
+
+  it('is refused if the target would have to connect to a loopback address', async () => {
+    const hello = helloOf('n1', { transferAddress: '127.0.0.1' })
+    world.run('RecordHello', 'n1', { hello, address: '' })
+    expect(await attempt(MOVE)).toContain('n2 cannot reach n1 at 127.0.0.1')
+    expect(replicas()).toEqual(['n1 Ready'])
+  })
 
   it('keeps the source until the target names the transfer as verified', async () => {
     await run(MOVE, 'observed n2 volume/data=Ready snapshot/s1=Ready,method=Copy', 'advance')

@@ -5,6 +5,7 @@
 import {
   contentUidOf,
   type DesiredTransfer,
+  isLocalOnlyAddress,
   isMovingOffline,
   type ObservedReplica,
   type ReplicaMove,
@@ -87,6 +88,13 @@ export function withTransfer(
     replicated: volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined),
     ...(move.offline && { volumeUid: contentUidOf(volume) }),
   }
+  // Two agents with loopback addresses can share a host.
+  if (isLocalOnlyAddress(transfer.source.address) && !isLocalOnlyAddress(transfer.target.address))
+    refuseVolume(
+      volume,
+      `cannot be copied: ${target.node} cannot reach ${move.fromNode} at ${transfer.source.address}`,
+      `fix: start the agent on ${move.fromNode} with --replication-address`,
+    )
   return { ...move, transfer, transferPool: target.pool }
 }
 
