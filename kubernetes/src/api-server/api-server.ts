@@ -35,6 +35,8 @@ export interface ApiServer {
    * ABORTED on a concurrent change.
    */
   patch(kind: ObjectKind, key: string, change: object, part?: string): Promise<void>
+  /** Calls a subresource that takes options, such as KubeVirt's "addvolume". */
+  put(kind: ObjectKind, key: string, options: object, part: string): Promise<void>
   /** Makes an object, or a `part` of one such as "eviction"; ALREADY_EXISTS if there is one. */
   create<T extends KubeObject>(kind: ObjectKind, object: T, part?: string): Promise<T>
   /**
@@ -151,6 +153,9 @@ export function createApiServer(
       const path = part ? `${pathOfKey(kind, key)}/${part}` : pathOfKey(kind, key)
       const query = { fieldManager: MANAGER }
       await ask({ method: 'PATCH', path, query, body: change, type: MERGE })
+    },
+    async put(kind, key, body, part) {
+      await ask({ method: 'PUT', path: `${pathOfKey(kind, key)}/${part}`, body })
     },
     async create(kind, object, part) {
       const path = part

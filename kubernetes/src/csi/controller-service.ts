@@ -6,7 +6,7 @@ import {
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
 import { capacityHandlers } from './capacity.ts'
-import { publishHandlers } from './publish.ts'
+import { type DualAttachGuard, publishHandlers } from './publish.ts'
 import { snapshotHandlers } from './snapshots.ts'
 import { volumeHandlers } from './volumes.ts'
 
@@ -26,10 +26,11 @@ const CAPABILITIES = [
 export function createControllerService(
   cluster: Cluster,
   labelsNodes: boolean,
+  guard?: DualAttachGuard,
 ): ServiceHandlers<Methods> {
   return {
     ...volumeHandlers(cluster, labelsNodes),
-    ...publishHandlers(cluster),
+    ...publishHandlers(cluster, guard),
     ...snapshotHandlers(cluster),
     ...capacityHandlers(cluster),
     controllerGetCapabilities: async () => ({

@@ -11,9 +11,11 @@ import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson } from '../published/index.ts'
 import { createApplier } from './apply.ts'
+import { findHeldDisks } from './disk-users.ts'
 import { whyUnsupportedByKubeVirt } from './domain.ts'
 import { watchKubeVirt } from './engine.ts'
 import type { Guest } from './guest.ts'
+import { hotplugDisks, withHotpluggedDisks } from './hotplug.ts'
 import { createMigrationReconciler } from './migration.ts'
 import { isAdoptedVm, kubeVirtVmKey } from './names.ts'
 import { createNativeGuestResolver } from './native-guests.ts'
@@ -131,9 +133,22 @@ export function createKubeVirtController(
     return cause && `KubeVirt refuses the ${seen ? 'change' : 'VM'}: ${cause}`
   }
 
+  /** Hotplugs disks. Returns the guest with the disks that it can have now, and any obstacle. */
+  async function attachDisks(
+    { instance, machine, seen }: Scene,
+    desired: Guest,
+  ): Promise<readonly [Guest, string]> {
+    const held = findHeldDisks(desired, seen, (await engine.find())!.instances.all())
+    const disks = desired.disks.filter((one) => !held.some(({ disk }) => disk === one))
+    const guest = { ...desired, disks }
+    const canHotplug = instance && !machine.status!.targetNode
+    const refusal = canHotplug ? await hotplugDisks(world, guest, instance) : ''
+    return [withHotpluggedDisks(guest, instance), held[0]?.message ?? refusal]
+  }
+
   /** Makes KubeVirt run it as it is wanted. */
   async function run(scene: Scene): Promise<number | undefined> {
-    const { machine, seen } = scene
+    const { instance, machine, seen } = scene
     const problem =
       (seen && !isManagedByKeelson(seen) && takenBy(seen)) ||
       whyUnsupportedByKubeVirt(machine.spec!.compute!) ||
@@ -149,16 +164,20 @@ export function createKubeVirtController(
       await tell(scene, '')
       return SOON_MS
     }
-    const wanted = buildKubeVirtVm(machine, guest, places.of(machine))
+    const [attached, obstacle] = await attachDisks(scene, guest)
+    const wanted = buildKubeVirtVm(machine, attached, places.of(machine))
+    if (obstacle && !instance && wanted.spec.runStrategy !== 'Halted') {
+      await tell(scene, obstacle)
+      return AGAIN_MS
+    }
     // Reported in advance, so that the VM's record stays until KubeVirt releases it.
     if (!machine.status!.engine) await tell({ ...scene, seen: wanted }, '')
     await places.label(machine.meta!.name, machine)
     const refusal = await applyVm(wanted, seen)
-    const { instance } = scene
     // KubeVirt shuts it down, and makes another one.
     if (seen && instance && !instance.metadata.deletionTimestamp && predatesRestart(instance, seen))
       await world.api.remove(INSTANCES, instance)
-    return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted }, refusal)
+    return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted }, refusal || obstacle)
   }
 
   /** Removes the VM from KubeVirt, and reports when nothing is left of it. */

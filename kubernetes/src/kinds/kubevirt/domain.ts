@@ -7,6 +7,7 @@ import {
   NumaPolicy,
 } from '@keelson/shared/api'
 import type { Guest, GuestDisk, GuestNetwork } from './guest.ts'
+import type { DiskDevice } from './objects.ts'
 
 const MIB = 2n ** 20n
 const GIB = 2n ** 30n
@@ -96,8 +97,12 @@ export function whyUnsupportedByKubeVirt({
 /** Disks, interfaces and what else the guest has. */
 export function domainDevices({ headless, tpm }: ComputeDemand, guest: Guest) {
   const cloudInit = guest.cloudInit ? [{ name: 'cloudinitdisk', disk: { bus: 'virtio' } }] : []
+  const disks = guest.disks.map((disk, index) => ({
+    ...diskDevice(disk, guest),
+    bootOrder: disk.bootOrder ?? index + 1,
+  }))
   return {
-    disks: [...guest.disks.map((disk, index) => deviceOf(disk, index, guest)), ...cloudInit],
+    disks: [...disks, ...cloudInit],
     interfaces: [...podNetwork(guest), ...guest.networks].map(({ macAddress, model, name }) => ({
       name,
       bridge: {},
@@ -121,13 +126,16 @@ export function podNetwork({ networks }: Guest): readonly GuestNetwork[] {
 /** Longest serial number that guests show. */
 const SERIAL = 20
 
-function deviceOf(disk: GuestDisk, index: number, { preference }: Guest) {
+/** Precedes a disk's name in the names of its device and volume. */
+export const DISK_DEVICE_PREFIX = 'disk-'
+
+/** The device of a disk, without its boot order. */
+export function diskDevice(disk: GuestDisk, { preference }: Guest): DiskDevice {
   const { isOptical, isReadOnly, name } = disk
   const bus = disk.bus ?? (isOptical ? 'sata' : preference ? undefined : 'virtio')
   const device = { ...(bus && { bus }), ...(isReadOnly && { readonly: true }) }
   return {
-    name: `disk-${name}`,
-    bootOrder: disk.bootOrder ?? index + 1,
+    name: DISK_DEVICE_PREFIX + name,
     ...(isOptical ? { cdrom: device } : { disk: device, serial: name.slice(0, SERIAL) }),
   }
 }

@@ -13,6 +13,8 @@ export interface GuestDisk {
   readonly claim: string
   readonly isOptical?: boolean
   readonly isReadOnly?: boolean
+  /** Whether it was added while the guest ran. */
+  readonly isHotplugged?: boolean
   /** "virtio", "scsi" or "sata"; absent leaves it to the preference. */
   readonly bus?: string
   /** 1 is tried first; absent takes its place in the list. */

@@ -51,7 +51,26 @@ export interface KubeVirtVm extends KubeObject {
   }
 }
 
-interface InstanceSpec {
+/** A disk or CD-ROM drive, named after its volume. */
+export interface DiskDevice {
+  readonly name: string
+  readonly disk?: { readonly bus?: string; readonly readonly?: boolean }
+  readonly cdrom?: object
+  readonly serial?: string
+  readonly shareable?: boolean
+}
+
+/** The spec of an instance, or of a VM's template. */
+export interface InstanceSpec {
+  readonly domain?: {
+    readonly devices?: { readonly disks?: readonly DiskDevice[]; readonly [field: string]: unknown }
+    readonly [field: string]: unknown
+  }
+  readonly volumes?: readonly {
+    readonly name: string
+    readonly persistentVolumeClaim?: { readonly claimName: string; readonly hotpluggable?: boolean }
+    readonly dataVolume?: { readonly name: string }
+  }[]
   readonly affinity?: {
     readonly nodeAffinity?: {
       readonly requiredDuringSchedulingIgnoredDuringExecution?: {
@@ -79,6 +98,10 @@ export interface KubeVirtVmi extends KubeObject {
       readonly name?: string
       readonly ipAddress?: string
       readonly ipAddresses?: readonly string[]
+    }[]
+    readonly volumeStatus?: readonly {
+      readonly name: string
+      readonly persistentVolumeClaimInfo?: { readonly claimName?: string }
     }[]
     readonly phaseTransitionTimestamps?: readonly {
       readonly phase?: string

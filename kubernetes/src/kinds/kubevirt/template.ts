@@ -24,11 +24,6 @@ interface Template {
       readonly hostDevices?: readonly { readonly deviceName: string }[]
     }
   }
-  readonly volumes?: readonly {
-    readonly name: string
-    readonly persistentVolumeClaim?: { readonly claimName: string }
-    readonly dataVolume?: { readonly name: string }
-  }[]
 }
 
 /** Name of its instance type; undefined if its size is written out. */
@@ -56,7 +51,7 @@ export function explicitSize({ spec }: KubeVirtVm): InstanceTypeSpec | undefined
 
 /** Its disks that are in claims, by their names. */
 export function diskClaims({ spec }: KubeVirtVm): readonly (readonly [string, string])[] {
-  return ((spec.template.spec as Template).volumes ?? []).flatMap((volume) => {
+  return (spec.template.spec.volumes ?? []).flatMap((volume) => {
     const claim = volume.persistentVolumeClaim?.claimName ?? volume.dataVolume?.name
     return claim ? [[volume.name, claim] as const] : []
   })

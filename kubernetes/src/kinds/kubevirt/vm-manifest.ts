@@ -5,7 +5,13 @@
 import { GuestOs, type VirtualMachine } from '@keelson/shared/api'
 import { VM_NAME_LABEL } from '../../cluster/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
-import { domainDevices, domainResources, podNetwork, WINDOWS_DOMAIN_SETTINGS } from './domain.ts'
+import {
+  DISK_DEVICE_PREFIX,
+  domainDevices,
+  domainResources,
+  podNetwork,
+  WINDOWS_DOMAIN_SETTINGS,
+} from './domain.ts'
 import type { Guest } from './guest.ts'
 import { assignmentLabel } from './names.ts'
 import type { KubeVirtVm, KubeVirtVmi } from './objects.ts'
@@ -115,9 +121,9 @@ function affinityTo(vm: string, nodes: readonly string[]) {
 /** Networks, volumes and secrets behind what the devices say. */
 function connectionsOf(guest: Guest) {
   const { cloudInit, disks, namespace, networks, sshKeys } = guest
-  const volumes = disks.map(({ claim, name }) => ({
-    name: `disk-${name}`,
-    persistentVolumeClaim: { claimName: claim },
+  const volumes = disks.map(({ claim, isHotplugged, name }) => ({
+    name: DISK_DEVICE_PREFIX + name,
+    persistentVolumeClaim: { claimName: claim, ...(isHotplugged && { hotpluggable: true }) },
   }))
   return {
     networks: [

@@ -13,7 +13,7 @@ import { resolveInstanceSize } from './size.ts'
 export function createInstanceGuestResolver({ api, objects }: ControllerContext): GuestResolver {
   const instances = objects<VmInstance>(VM_INSTANCES)
   const disks = objects<VmDisk>(VM_DISKS)
-  return async (_, { name, namespace, uid }) => {
+  return async (vm, { name, namespace, uid }) => {
     await Promise.all([instances.listed, disks.listed])
     const instance = instances.all().get(`${namespace}/${name}`)
     if (instance?.metadata.uid !== uid) return `VMInstance ${namespace}/${name} is gone`
@@ -33,8 +33,10 @@ export function createInstanceGuestResolver({ api, objects }: ControllerContext)
       ...bootloaderOf(spec.firmware),
       sockets: size.sockets,
       devices: (spec.gpus ?? []).map((one) => one.name),
-      disks: (spec.disks ?? []).map((disk) => ({
-        ...disk,
+      // The coordinator refuses a disk that another VM has, so its record decides.
+      disks: vm.spec!.disks.map((disk) => ({
+        ...spec.disks?.find((one) => one.name === disk.name),
+        name: disk.name,
         claim: `${DISK_PREFIX}${disk.name}`,
         isOptical: disks.all().get(`${namespace}/${disk.name}`)?.spec.optical === true,
       })),

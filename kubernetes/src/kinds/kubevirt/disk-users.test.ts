@@ -1,0 +1,68 @@
+import { Volume } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
+import { expect, it } from 'vitest'
+import type { ObjectKind } from '../../api-server/index.ts'
+import { findHeldDisks, whyNoDualAttach } from './disk-users.ts'
+import type { KubeVirtVmi } from './objects.ts'
+
+function instance(phase: string, device: object = {}, name = 'web'): KubeVirtVmi {
+  const volumes = [{ name: 'root', persistentVolumeClaim: { claimName: 'data' } }]
+  const domain = { devices: { disks: [{ name: 'root', ...device }] } }
+  return { metadata: { name, namespace: 'shop' }, spec: { domain, volumes }, status: { phase } }
+}
+
+function migration(phase: string, vmiName = 'web'): object {
+  return { spec: { vmiName }, status: { phase } }
+}
+
+/** A kind without a list is not installed. */
+function reasonWith(
+  lists: Readonly<Record<string, readonly object[]>>,
+): Promise<string | undefined> {
+  const api = {
+    get: async () => ({ spec: { claimRef: { namespace: 'shop', name: 'data' } } }) as never,
+    async list({ kind }: ObjectKind) {
+      if (!lists[kind]) throw new KeelsonError('NOT_FOUND', kind)
+      return lists[kind] as never
+    },
+  }
+  return whyNoDualAttach(api, Volume.fromPartial({ meta: { name: 'pvc-1' } }))
+}
+
+const running = instance('Running')
+
+it.each([
+  ['a migration', true, [running], [migration('Scheduling')]],
+  ['a CD-ROM', true, [instance('Running', { cdrom: {} })], []],
+  ['a shareable disk', true, [instance('Running', { shareable: true })], []],
+  ['a restart', false, [instance('Scheduling')], []],
+  [
+    "a restart during the old guest's migration",
+    false,
+    [instance('Scheduling')],
+    [migration('Running')],
+  ],
+  ['a finished migration', false, [running], [migration('Succeeded')]],
+  ["another VM's migration", false, [running], [migration('Running', 'db')]],
+  ['a second VM', false, [running, instance('Scheduling', {}, 'db')], [migration('Running')]],
+])('allows a second node for %s: %s', async (_, isAllowed, instances, migrations) => {
+  const lists = { VirtualMachineInstance: instances, VirtualMachineInstanceMigration: migrations }
+  expect((await reasonWith(lists)) === undefined).toBe(isAllowed)
+})
+
+it('protects a VM between two instances, and leaves other claims alone', async () => {
+  const vm = { metadata: running.metadata, spec: { template: running } }
+  expect(await reasonWith({ VirtualMachine: [vm] })).toBe('VM shop/web is not migrating')
+  expect(await reasonWith({})).toBeUndefined()
+})
+
+it('withholds a disk until its former guest has released it', () => {
+  const guest = { name: 'db', namespace: 'shop', disks: [{ name: 'moved', claim: 'data' }] }
+  const held = (other: KubeVirtVmi) => findHeldDisks(guest, undefined, new Map([['', other]]))
+  const volumeStatus = [{ name: 'root', persistentVolumeClaimInfo: { claimName: 'data' } }]
+  expect(held(running)[0]?.message).toMatch('disk "moved" is still in use by web')
+  expect(held({ ...running, spec: {}, status: { volumeStatus } })).toHaveLength(1)
+  expect(held(instance('Succeeded'))).toEqual([])
+  expect(held(instance('Running', {}, 'db'))).toEqual([])
+  expect(held({ ...running, metadata: { name: 'web', namespace: 'other' } })).toEqual([])
+})
