@@ -35,7 +35,7 @@ describe.each(RESOURCES)('$message', ({ message, noun }) => {
     const items = await list(message)
     for (const { meta } of items)
       expect(await cluster.submit(`Get${message}`, { name: meta.qualifiedName })).toMatchObject({
-        [contract.item]: { meta: { uid: meta.uid } },
+        [contract.item]: { meta: { qualifiedName: meta.qualifiedName, uid: meta.uid } },
       })
     const { qualifiedName: name, uid } = items[0]!.meta
     const guarded = Object.values(contract.service)
@@ -212,4 +212,14 @@ it('claims that Kubernetes admitted beyond the quota get no volume', async () =>
     })
   for (const name of ['pvc-1', 'pvc-2']) await provision(name)
   await expect(provision('pvc-3')).rejects.toMatchObject({ reason: 'over-quota' })
+})
+
+it('CheckSpec returns taints as UpdateNode stores them', async () => {
+  const name = (await list('Node'))[0]!.meta.name
+  const taints = ['b', 'a'].map((key) => ({ key, effect: 'PreferNoSchedule' }))
+  const sorted = { spec: { taints: taints.toReversed() } }
+  const update = { name, setTaints: taints, dryRun: true }
+  expect(await cluster.submit('UpdateNode', update)).toMatchObject({ node: sorted })
+  const check = { kind: 'node', name, spec: { taints } }
+  expect(await cluster.submit('CheckSpec', check)).toMatchObject(sorted)
 })

@@ -8,6 +8,7 @@ import type {
   VolumeSpec,
 } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
+import { canonicalTaints } from './cluster/node/node.ts'
 import { admitTenantSpec } from './cluster/tenant/admit.ts'
 import type { AnyResource } from './kind.ts'
 import { admitNetworkSpec } from './networks/network/index.ts'
@@ -22,7 +23,11 @@ type Canonicalise = (spec: never, name: string, state: StateView) => object
 /** Kinds whose admission is not declared in `Resource.written`. */
 const BY_KIND: Readonly<Record<string, Canonicalise>> = {
   network: (spec: NetworkSpec) => admitNetworkSpec(spec),
-  node: ({ witness, ...spec }: NodeSpec) => (witness ? { ...spec, witness } : spec),
+  node: ({ taints, witness, ...spec }: NodeSpec) => ({
+    ...spec,
+    ...(taints && { taints: canonicalTaints(taints) }),
+    ...(witness && { witness }),
+  }),
   tenant: (spec: TenantSpec, name) => admitTenantSpec(name, spec),
   virtualMachine(spec: VirtualMachineSpec, name, state) {
     // Choosing a new baseline looks at nodes, which only the authorised update may do.

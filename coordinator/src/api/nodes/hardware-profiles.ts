@@ -1,6 +1,6 @@
 /** The gRPC handlers of HardwareProfileService. */
 import type { HardwareProfileServiceService } from '@keelson/shared/api'
-import { hardwareProfileCodec, int64 } from '@keelson/shared/codec'
+import { int64 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels, checkName, type HardwareProfile } from '@keelson/shared/model'
 import { checkProfileSpec } from '@keelson/shared/profiles'
@@ -12,7 +12,7 @@ import {
 } from '../../kinds/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
-import { presentCommitted, resourceHandlers } from '../resource.ts'
+import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** HardwareProfileService; what is only in the library shows as if it had just been created. */
@@ -55,24 +55,28 @@ export function hardwareProfileHandlers(
 
     async listHardwareProfiles(request, context) {
       requireReadAccess(context)
-      const { state } = current(context).pipeline
+      const term = current(context)
+      const { state } = term.pipeline
       const others =
         request.pageToken === '' && request.skip === 0
           ? [...library.keys()].filter((name) => !state.hardwareProfiles.has(name)).sort()
           : []
       return {
         ...(await common.listHardwareProfiles!(request, context)),
-        library: others.map((name) => hardwareProfileCodec.write(fromLibrary(library, name)!)),
+        library: others.map((name) =>
+          presentRecord(term, hardwareProfiles, fromLibrary(library, name)!),
+        ),
       }
     },
 
     async getHardwareProfile({ name }, context) {
       requireReadAccess(context)
-      const { pipeline } = current(context)
+      const term = current(context)
+      const { pipeline } = term
       const known = pipeline.state.hardwareProfiles.get(name) ?? fromLibrary(library, name)
       const profile = requireFound(known, 'hardware profile', name)
       await pipeline.settled()
-      return { hardwareProfile: hardwareProfileCodec.write(profile) }
+      return { hardwareProfile: presentRecord(term, hardwareProfiles, profile) }
     },
 
     async deleteHardwareProfile({ dryRun, name }, context) {

@@ -309,15 +309,19 @@ function namedProfile(
   return profile
 }
 
-/** Removed by key, set by key and effect, in order of both, so that equal taints are equal. */
+/** Removed by key, set by key and effect. */
 function changedTaints(
   before: readonly Taint[],
   { removeTaints = [], setTaints = [] }: CommandOf<'UpdateNode'>,
 ): readonly Taint[] {
   checkTaints(setTaints)
-  const identity = ({ effect, key }: Taint) => `${key}:${effect}`
   const kept = before.filter(({ key }) => !removeTaints.includes(key))
-  const all = new Map([...kept, ...setTaints].map((taint) => [identity(taint), taint]))
+  return canonicalTaints([...kept, ...setTaints])
+}
+
+/** The last taint of each key and effect, sorted by both. Raises INVALID_ARGUMENT. */
+export function canonicalTaints(taints: readonly Taint[]): readonly Taint[] {
+  const all = new Map(taints.map((taint) => [`${taint.key}:${taint.effect}`, taint]))
   return checkTaints([...all.keys()].sort().map((key) => all.get(key)!))
 }
 
