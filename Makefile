@@ -87,7 +87,7 @@ freeze: node_modules/.installed ## Record this version's API, stored data and re
 	node test/released/record.ts . test/released/$$(./keelson-coordinator --version)
 	cd proto && buf build --exclude-source-info -o released.binpb
 
-.PHONY: package deb image
+.PHONY: package deb image provider
 package: node_modules/.installed ## Build the npm packages of the programs and the proto files: dist/*.tgz
 	deploy/npm/pack dist
 	@ls dist/*.tgz
@@ -97,6 +97,9 @@ deb: node_modules/.installed ## Build the Debian packages of the coordinator, ag
 
 image: node_modules/.installed ## Build the images for Kubernetes, without a container engine: dist/*.oci.tar
 	@deploy/image/build dist
+
+provider: node_modules/.installed ## Build the OpenTofu and Terraform provider, with Go: dist/provider
+	@deploy/opentofu/build dist/provider
 
 pictures: node_modules/.installed ## Retake the screenshots of the web console
 	node test/console/pictures.ts

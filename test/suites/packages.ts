@@ -39,7 +39,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   [
     'etcd',
     'etcd-server',
-    ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes', 'test/released'],
+    ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes', 'test/opentofu', 'test/released'],
   ],
   ['restic', 'restic', ['coordinator', 'test/']],
   ['protoc', 'protobuf-compiler', [WALKTHROUGHS]],
@@ -55,6 +55,7 @@ const COMMON_TOOLS: readonly Tool[] = [
 
 /** The first tier has pure tests in the same directories, and installs none of these. */
 const INTEGRATION_TOOLS: readonly Tool[] = [
+  ['/usr/bin/python3', 'python3', ['test/examples']],
   ['fence_ipmilan', 'fence-agents', ['test/fencing']],
   ['ipmi_sim', 'openipmi', ['test/fencing']],
   ['ipmitool', 'ipmitool', ['test/fencing']],

@@ -27,6 +27,8 @@ type Definition = Omit<Part, 'tier'>
 const IMAGES = 'images'
 const ZFS = 'ZFS modules'
 const SERVER = 'server image'
+const GO_CHECKS = 'Go checks'
+const PROVIDER = 'provider build'
 const KINDS = 'kinds of KubeVirt'
 
 /** The part that every suite with a Kubernetes API server waits for. */
@@ -99,6 +101,10 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     withNodeLoader(tests('talos', 0.5)),
     tests('console', 0.9),
     long(tests('packages', 0.9, [SERVER])),
+    script(GO_CHECKS, 'test/go/with-go test/go/check', ['gofmt']),
+    long(script(PROVIDER, 'test/go/with-go deploy/opentofu/build dist/provider', [], [GO_CHECKS])),
+    long(withNodeLoader(tests('opentofu', 1, [PROVIDER]))),
+    long(withNodeLoader(tests('examples', 1))),
     tests('etcd network faults', 0.2),
     script('torture, 20 rounds', 'node test/torture/main.ts --rounds 20 --seed 1', [
       'torture',

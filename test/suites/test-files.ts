@@ -28,6 +28,8 @@ const RULES = [
   },
   { part: 'backups to S3', fixture: /\bstartSeaweedFs\(/ },
   { part: 'talos', path: /^test\/talos\/(?!hardware)/ },
+  { part: 'opentofu', path: /^test\/opentofu\/(?!coverage)/ },
+  { part: 'examples', path: /^test\/examples\// },
   { part: 'fencing', path: /^test\/fencing\// },
   { part: 'packages', path: /^test\/package\/(debian|npm)\./ },
   { part: 'etcd network faults', path: /^test\/chaos\/bad-network\./ },

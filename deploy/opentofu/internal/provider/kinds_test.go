@@ -1,0 +1,39 @@
+package provider
+
+import (
+	"testing"
+
+	"keelson.io/terraform-provider-keelson/internal/api"
+)
+
+func TestTraitsNameExistingFields(t *testing.T) {
+	for message, fields := range traits {
+		for name := range fields {
+			if api.FieldOf(api.Message(message), name) == nil && name != "*" {
+				t.Errorf("%s has no field %s", message, name)
+			}
+		}
+	}
+}
+
+func TestEverySpecFieldIsUpdatableOrImmutable(t *testing.T) {
+	for _, k := range kinds {
+		for _, field := range k.specFields() {
+			isUpdatable := k.update != nil || api.Accepts("Update"+k.message, "update_mask")
+			if !isUpdatable && !(immutable | createOnly).of(field) {
+				t.Errorf("no method changes %s", field.FullName())
+			}
+		}
+	}
+}
+
+func TestSpecFieldsAvoidReservedNames(t *testing.T) {
+	reserved := []string{"id", "uid", "name", "tenant", "labels", "status", "count", "provider"}
+	for _, k := range kinds {
+		for _, name := range reserved {
+			if api.FieldOf(k.specMessage(), name) != nil {
+				t.Errorf("the spec of %s has a field %s", k.message, name)
+			}
+		}
+	}
+}

@@ -1,0 +1,141 @@
+// Plans creations, updates and replacements, and previews them with dry runs.
+
+package provider
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"google.golang.org/grpc/codes"
+
+	"keelson.io/terraform-provider-keelson/internal/api"
+)
+
+func (r managed) ModifyPlan(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) {
+	if req.Plan.Raw.IsNull() {
+		return
+	}
+	prior, config := objectFrom(req.State.Raw), objectFrom(req.Config.Raw)
+	plan := r.specIn(config)
+	for _, name := range []string{"name", "tenant", "labels", secretsVersion} {
+		plan[name] = config[name]
+	}
+	if prior == nil {
+		r.planCreate(ctx, plan, resp)
+		return
+	}
+	if plan["tenant"] == nil {
+		plan["tenant"] = prior["tenant"]
+	}
+	if r.planRename(prior, plan, resp) {
+		return
+	}
+	report(&resp.Diagnostics, r.cannot("change", prior), r.planUpdate(ctx, prior, plan, resp))
+}
+
+func (r managed) planCreate(
+	ctx context.Context, plan api.Object, resp *resource.ModifyPlanResponse,
+) {
+	if !hasUnknown(plan) && !r.isAdopted() && r.cluster.client != nil {
+		r.preview(ctx, resp, r.createCall(plan))
+	}
+	open := api.Object{"id": unknown{}, "uid": unknown{}, "tenant": unknown{}, "status": unknown{}}
+	assign(&resp.Plan.Raw, withOutputs(plan, open))
+}
+
+// planRename returns whether a new name or tenant replaces the resource.
+func (r managed) planRename(prior, plan api.Object, resp *resource.ModifyPlanResponse) bool {
+	for _, name := range []string{"name", "tenant"} {
+		if plan[name] == prior[name] {
+			continue
+		}
+		resp.RequiresReplace.Append(path.Root(name))
+		if r.holds != "" {
+			resp.Diagnostics.AddAttributeWarning(path.Root(name),
+				fmt.Sprintf("Replacing %s %q cannot be undone", r.noun, prior["id"]),
+				fmt.Sprintf("A new %s deletes the %s and %s.", name, r.noun, r.holds))
+		}
+	}
+	return len(resp.RequiresReplace) > 0
+}
+
+func (r managed) planUpdate(
+	ctx context.Context, prior, config api.Object, resp *resource.ModifyPlanResponse,
+) error {
+	plan := withOutputs(config, prior)
+	isLabelled := prior["labels"] != nil && !hasUnknown(config["labels"])
+	if isLabelled && same(prior.Object("labels"), config.Object("labels")) {
+		plan["labels"] = prior["labels"]
+	}
+	calls := r.labelCalls(prior, plan, prior)
+	if r.mayDiffer(prior, config) {
+		change, err := r.compare(ctx, prior, config)
+		// A name can be ambiguous until the plan has created the resource that it means.
+		isPremature := hasUnknown(r.specIn(config)) || api.HasReason(err, "ambiguous")
+		if err != nil && !(isPremature && api.HasCode(err, codes.InvalidArgument)) {
+			return err
+		}
+		if err := r.planReplacement(change, resp); err != nil {
+			return err
+		}
+		for _, field := range r.specFields() {
+			plan[field.TextName()] = change.planned(field)
+		}
+		if len(resp.RequiresReplace) == 0 && !hasUnknown(plan) {
+			calls = append(calls, r.specCalls(change)...)
+		}
+	}
+	if !hasUnknown(plan) {
+		r.preview(ctx, resp, calls...)
+	}
+	typ := resp.Plan.Raw.Type()
+	if len(calls) > 0 || !toTerraform(typ, plan).Equal(toTerraform(typ, prior)) {
+		plan["status"] = unknown{}
+	}
+	assign(&resp.Plan.Raw, plan)
+	return nil
+}
+
+// planReplacement handles changes to immutable fields. They can also be drift, such as a replica
+// that an administrator has moved, so they never replace a resource that holds data.
+func (r managed) planReplacement(change edit, resp *resource.ModifyPlanResponse) error {
+	if r.holds == "" {
+		for _, field := range r.specFields() {
+			name := field.TextName()
+			if immutable.of(field) && (change.isChanged(name) || hasUnknown(change.config[name])) {
+				resp.RequiresReplace.Append(path.Root(name))
+			}
+		}
+		return nil
+	}
+	problems := ""
+	for _, one := range change.conflicts(r.specFields(), "") {
+		stored, _ := json.Marshal(one.stored)
+		problems += fmt.Sprintf("%s is %s, and cannot be changed in place.\n", one.path, stored)
+	}
+	if problems == "" {
+		return nil
+	}
+	return fmt.Errorf("%s\nSet the current value in the configuration. To replace the %s, "+
+		`which deletes %s, run "tofu taint" first.`, problems, r.noun, r.holds)
+}
+
+// preview reports refusals as warnings, because the plan's other changes can resolve them.
+func (r managed) preview(ctx context.Context, resp *resource.ModifyPlanResponse, calls ...call) {
+	for _, one := range calls {
+		switch _, err := r.cluster.dryRun(ctx, one); {
+		// A new dependency is not found yet, and a replaced resource still exists.
+		case err == nil, api.HasCode(err, codes.NotFound, codes.AlreadyExists):
+		case api.IsUnanswered(err), api.HasCode(err, codes.Unauthenticated):
+			report(&resp.Diagnostics, "Cannot call Keelson", err)
+		default:
+			resp.Diagnostics.AddWarning("Keelson would refuse this change now",
+				err.Error()+"\n\nThe apply will fail unless an earlier change resolves this.")
+		}
+	}
+}

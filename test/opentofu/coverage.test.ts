@@ -1,0 +1,17 @@
+/** Runs in the first tier, without Go or OpenTofu. */
+import { expect, it } from 'vitest'
+import { readText } from '../docs/markdown.ts'
+import { appliedKinds } from './kinds.ts'
+
+it('the provider, its test and its page have every kind that apply has', async () => {
+  const kinds = await appliedKinds()
+  const source = readText('deploy/opentofu/internal/provider/kinds.go')
+  const listed = [...source.matchAll(/message: +"(\w+)",\s+noun: +"([\w-]+)"/g)]
+  expect(listed.map(([, message, noun]) => `${message} ${noun}`).sort()).toEqual(
+    kinds.map(({ message, noun }) => `${message} ${noun}`).sort(),
+  )
+  for (const { type } of kinds) {
+    expect(readText('test/opentofu/every-kind.tf')).toContain(`resource "${type}"`)
+    expect(readText('docs/how-to/cluster/opentofu.md')).toContain(`\`${type}\``)
+  }
+})
