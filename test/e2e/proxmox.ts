@@ -12,7 +12,7 @@ export interface SimulatedProxmox extends AsyncDisposable {
   readonly flags: string
   /** The volume "lvm:a" is the file "lvm/a", or "lvm/a.inactive". */
   path(name: string): string
-  /** "100.conf" defines a VM, and "100.running" starts it. qemu-img first runs the script "hook". */
+  /** "100.conf" defines a VM, and "100.running" starts it. qemu-img first runs "hook". */
   write(name: string, content: string | Buffer): void
 }
 

@@ -48,6 +48,7 @@ it('records every RPC that a viewer may not call, and its denial', async () => {
     'ListJoinTokens',
     'ListUserTokens',
     'WriteConsole',
+    'WriteImportChunk',
   ])
 })
 

@@ -8,7 +8,7 @@ export const IMPORT_CHUNK = {
   maxLengthBytes: 2 ** 26,
 } as const
 
-/** The item "volumeImport" has the UID of its volume. It is Absent once the last write has ended. */
+/** The item "volumeImport" has its volume's UID. It is Absent once the last write has ended. */
 export const volumeImport = {
   noun: 'volume import',
   spec: v.object({}),

@@ -6,7 +6,7 @@ import type { Identity } from '@keelson/shared/pki'
 import { isRead } from '../roles.ts'
 import type { Message } from '../tenancy/index.ts'
 
-/** Reads that `isRead` does not cover, and data for a console or import whose start was recorded. */
+/** Reads that `isRead` does not cover, and data for an already recorded console or import. */
 const UNRECORDED: ReadonlySet<string> = new Set([
   'GetCaStatus',
   'ListJoinTokens',

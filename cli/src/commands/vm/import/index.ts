@@ -44,7 +44,7 @@ export const importVms = defineVerb({
     if (flags.from.startsWith('ssh://')) {
       refuseFlags(flags, OVA_FLAGS, 'applies only to an OVA')
       if (flags.all) refuseFlags(flags, SINGLE_VM_FLAGS, 'cannot be combined with --all')
-      const { importFromServer } = await import('./server/run.ts')
+      const { importFromServer } = await import('./server/index.ts')
       return importFromServer(session, name, flags)
     }
     refuseFlags(flags, SERVER_FLAGS, 'needs a server, such as --from ssh://root@pve1')

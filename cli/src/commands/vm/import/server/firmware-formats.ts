@@ -45,7 +45,7 @@ function enlarge(small: Buffer): Buffer {
   return file
 }
 
-/** Whether a platform key is enrolled, and Secure Boot was not turned off in the firmware's menu. */
+/** Whether a platform key is enrolled, and Secure Boot was not turned off in OVMF's menu. */
 export function enforcesSecureBoot(store: Buffer): boolean {
   const values = new Map<string, Buffer>()
   let offset: number = HEADER.variables
@@ -60,7 +60,7 @@ export function enforcesSecureBoot(store: Buffer): boolean {
   return values.has('PK') && values.get('SecureBootEnable')?.[0] !== 0
 }
 
-/** swtpm's single-file backend, which Proxmox uses, has a table of files. The state is the first. */
+/** swtpm's single-file backend, which Proxmox uses, has a table of files. The state is first. */
 const LINEAR = { magic: 'nilmptws', firstOffset: 12 } as const
 const BLOB = { headerBytes: 10, headerSize: 2, flags: 4, length: 6 } as const
 

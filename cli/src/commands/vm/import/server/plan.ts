@@ -39,7 +39,7 @@ export interface ImportPlan {
 /** Holds a variable store or a TPM's state. */
 const FIRMWARE_FILE = { offsetBytes: 0, lengthBytes: 640 * 1024 } as const
 
-/** Collects all problems instead of stopping at the first. The readers last as long as `cleanup`. */
+/** Collects all problems and not only the first. The readers last as long as `cleanup`. */
 export async function planImport(
   context: ImportContext,
   id: string,
