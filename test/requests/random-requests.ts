@@ -183,6 +183,10 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
         () => ['CreateVmSnapshot', { ...fresh('vmSnapshot'), virtualMachine }],
         () => ['RollbackVirtualMachine', { name, snapshot, restart: chance(0.8) }],
         () => [
+          chance(0.5) ? 'ReinstallVirtualMachine' : 'RescueVirtualMachine',
+          { name: virtualMachine, image: existing('image') },
+        ],
+        () => [
           'CloneVirtualMachine',
           { ...fresh('virtualMachine'), ...source, start: chance(0.5) },
         ],

@@ -44,11 +44,13 @@ import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pool
 import { createTlsTransport } from '../storage/transfer/index.ts'
 import { createScreenshotCapture, openConsoles } from '../vms/consoles/index.ts'
 import {
+  createGuestPasswordSetter,
   createVmUsageSource,
   KUBEVIRT_WATCHDOG_CAPABILITY,
   seesPodProcesses,
   startKubeVirtWatchdog,
 } from '../vms/index.ts'
+import { openVirsh } from '../vms/libvirt/index.ts'
 import { createSshDialer, sshDialerDepsOf, withSshRelay } from '../vms/ssh/index.ts'
 import { createCrashingRunner } from './crashing-runner.ts'
 import { type Agent, createAgent } from './create-agent.ts'
@@ -183,6 +185,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
         (err) => log.warn({ err }, 'cannot relay an SSH connection'),
       ),
       capture: createScreenshotCapture(runner, libvirtUri, options.vmsDirectory),
+      setPassword: createGuestPasswordSetter(() => openVirsh(libvirtUri, clock)),
     },
     abilities: { poolKinds, missing, replication: replication !== undefined },
     disks: createNodeDiskTools({

@@ -7,6 +7,7 @@ import type { DriverModule } from '../reconcile/index.ts'
 import { createVmDriver } from './driver.ts'
 import { simulateVms } from './simulated.ts'
 
+export { createGuestPasswordSetter } from './guest-password.ts'
 export {
   KUBEVIRT_WATCHDOG_CAPABILITY,
   seesPodProcesses,

@@ -1,4 +1,4 @@
-/** Gives a rollback a request ID, and tells the user how to repeat it safely. */
+/** Gives a rollback or reinstall a request ID, and tells the user how to repeat it safely. */
 import { randomUUID } from 'node:crypto'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import type { Progress } from '../output/index.ts'
@@ -10,6 +10,7 @@ export async function withRequestId(
   flags: { readonly dryRun: boolean; readonly requestId?: string | undefined },
   progress: Progress,
   run: (requestId: string) => Promise<void>,
+  noun: string = 'rollback',
 ): Promise<void> {
   if (flags.requestId || flags.dryRun) return run(flags.requestId ?? '')
   const requestId = randomUUID()
@@ -18,9 +19,9 @@ export async function withRequestId(
   } catch (error) {
     const { code, reason } = KeelsonError.from(error)
     // Only a request without an ID joins a running rollback to the same snapshot.
-    if (reason === 'in-use') return run('')
+    if (reason === 'in-use' && noun === 'rollback') return run('')
     if (OUTCOME_UNKNOWN.includes(code))
-      progress.warn(`the rollback may have started; to retry safely, add --request-id ${requestId}`)
+      progress.warn(`the ${noun} may have started; to retry safely, add --request-id ${requestId}`)
     throw error
   }
 }

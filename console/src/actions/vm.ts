@@ -16,6 +16,7 @@ import { labelsAction } from './labels.ts'
 import { protectionActions } from './protection.ts'
 import { RESIZE_VM } from './vm-edit.ts'
 import { HARD_POWER_ACTIONS, POWER_ACTIONS } from './vm-power.ts'
+import { REPAIR_ACTIONS } from './vm-repair.ts'
 import { CLONE_VM } from './vm-snapshot.ts'
 
 const POLICIES: readonly RunPolicy[] = ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once']
@@ -48,6 +49,7 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
   RESIZE_VM,
   CLONE_VM,
   ...HARD_POWER_ACTIONS,
+  ...REPAIR_ACTIONS,
   labelsAction('vm'),
   {
     title: 'Set run policy',

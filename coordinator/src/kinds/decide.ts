@@ -59,6 +59,12 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
   ...KINDS.map(({ decisions }) => decisions),
 )
 
+/** These check the quota themselves, because they may exceed it by a temporary volume. */
+const CHECKS_OWN_QUOTA: ReadonlySet<Command['type']> = new Set([
+  'ReinstallVirtualMachine',
+  'RescueVirtualMachine',
+] as const)
+
 /**
  * The decision about a command on a state: the writes of one transaction, or a KeelsonError that
  * says why not. Pure; the same command on the same state decides the same.
@@ -86,7 +92,7 @@ function decideChecked(state: StateView, command: Command, hasQuota: boolean): D
   enforceUniqueNames(state, decision.writes)
   enforceIsolation(state, decision.writes)
   enforceTenantState(state, decision.writes)
-  if (hasQuota) enforceQuotas(state, decision.writes)
+  if (hasQuota && !CHECKS_OWN_QUOTA.has(command.type)) enforceQuotas(state, decision.writes)
   enforceLimits(state, decision.writes)
   refuseAllocations(state, decision.writes)
   return decision

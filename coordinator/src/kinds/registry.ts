@@ -35,6 +35,7 @@ import { replication } from './storage/replication/index.ts'
 import { snapshot } from './storage/snapshot/index.ts'
 import { volume } from './storage/volume/index.ts'
 import { volumeExport } from './storage/volume-export/index.ts'
+import { bootDisk } from './vms/boot-disk/index.ts'
 import { sshKey } from './vms/ssh-key/index.ts'
 import { virtualMachine } from './vms/vm/index.ts'
 import { vmImport } from './vms/vm-import/index.ts'
@@ -60,6 +61,7 @@ export const KINDS = [
   withRecovery(virtualMachine),
   vmSnapshot,
   vmImport,
+  bootDisk,
   sshKey,
   backupTarget,
   backup,

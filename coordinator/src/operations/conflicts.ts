@@ -77,6 +77,8 @@ const TABLE = {
   // VMs
   migrating: { refuses: ['migrate', 'rollback', 'snapshot', 'resize', 'power'] },
   'rolling-back-vm': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'delete'] },
+  'preparing-boot-disk': { refuses: ['rollback', 'delete'] },
+  'switching-boot-disk': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'delete'] },
   // A clone and its volumes
   relocating: { refuses: ['migrate', 'snapshot', 'resize', 'attach', 'open'] },
   // Snapshots, VM snapshots, images, backups and backup targets

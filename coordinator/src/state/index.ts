@@ -3,6 +3,7 @@
  * or I/O.
  */
 export * from './amounts.ts'
+export * from './boot-change.ts'
 export * from './cluster-state.ts'
 export * from './disk-import.ts'
 export * from './draft.ts'

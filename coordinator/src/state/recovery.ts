@@ -5,6 +5,7 @@
 
 import type { HostReservation, Node, VirtualMachine } from '@keelson/shared/model'
 import type { VmBinding, VmLayout } from '@keelson/shared/node-items'
+import type { BootChange } from './boot-change.ts'
 import type { DiskImport } from './disk-import.ts'
 import { createSelection, createTally } from './selections.ts'
 import type { ReadonlyTable } from './table.ts'
@@ -82,6 +83,7 @@ export interface VmRecord extends VirtualMachine {
   readonly hardwareVersion?: number
   /** How often one of its volumes was rolled back. */
   readonly rollbacks?: number
+  readonly bootChange?: BootChange
   readonly relocation?: Relocation
   readonly diskImport?: DiskImport
 }

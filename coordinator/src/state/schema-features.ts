@@ -90,4 +90,6 @@ export const NEW_IN_SCHEMA_21: NewFeatures = {
   },
   operation: ({ kind }) =>
     kind === 'VirtualMachineImport' ? 'VM import from a server' : undefined,
+  virtualMachine: ({ bootChange, status }) =>
+    (bootChange ?? status.rescue) && 'reinstall or rescue',
 }

@@ -8,6 +8,7 @@ import type {
   VirtualMachineDisk,
   VirtualMachinePhase,
 } from '@keelson/shared/model'
+import { rescueDisks } from './boot-change.ts'
 import type { StateView } from './cluster-state.ts'
 
 type Report = (rule: Violation['rule'], subject: string, message: string) => void
@@ -30,10 +31,11 @@ function disksReferToVolumes(state: StateView, report: Report): void {
       if (!state.volumes.has(volume))
         report('machine-volume-exists', subject(vm), `volume ${volume} does not exist`)
     const shown = status.disks.map((disk) => disk.volume).join(', ')
-    const wanted = spec.disks.map(volumeOf).join(', ')
+    const disks = [...spec.disks, ...rescueDisks(status)]
+    const wanted = disks.map(volumeOf).join(', ')
     if (shown !== wanted)
       report('machine-disks-shown', subject(vm), `has ${shown}, its spec ${wanted}`)
-    for (const disk of spec.disks) {
+    for (const disk of disks) {
       if (disk.readOnly) continue
       const other = writers.get(volumeOf(disk))
       if (other !== undefined)

@@ -5,6 +5,8 @@ import {
   consoleOutputCodec,
   desiredDeltaCodec,
   desiredStateCodec,
+  guestPasswordAnswerCodec,
+  guestPasswordQuestionCodec,
   heartbeatCodec,
   helloCodec,
   holdersAnswerCodec,
@@ -50,6 +52,11 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { type: 'screen', ...screenPictureCodec.read(message.value, `${path}.screen`) }
       case 'poolKey':
         return { type: 'poolKey', ...poolKeyAnswerCodec.read(message.value, `${path}.poolKey`) }
+      case 'guestPassword':
+        return {
+          type: 'guestPassword',
+          ...guestPasswordAnswerCodec.read(message.value, `${path}.guestPassword`),
+        }
       case undefined:
         throw new KeelsonError('INVALID_ARGUMENT', `${path}: unknown message from a newer agent`)
       default:
@@ -74,6 +81,10 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { message: { $case: 'screen', value: screenPictureCodec.write(message) } }
       case 'poolKey':
         return { message: { $case: 'poolKey', value: poolKeyAnswerCodec.write(message) } }
+      case 'guestPassword':
+        return {
+          message: { $case: 'guestPassword', value: guestPasswordAnswerCodec.write(message) },
+        }
       default:
         return unreachable(message)
     }
@@ -101,6 +112,11 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { type: 'screen', ...screenQuestionCodec.read(message.value, `${path}.screen`) }
       case 'poolKey':
         return { type: 'poolKey', ...poolKeyQuestionCodec.read(message.value, `${path}.poolKey`) }
+      case 'guestPassword':
+        return {
+          type: 'guestPassword',
+          ...guestPasswordQuestionCodec.read(message.value, `${path}.guestPassword`),
+        }
       case 'trust':
         return { type: 'trust', ...trustNoticeCodec.read(message.value, `${path}.trust`) }
       case 'coordinators':
@@ -127,6 +143,10 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { message: { $case: 'screen', value: screenQuestionCodec.write(message) } }
       case 'poolKey':
         return { message: { $case: 'poolKey', value: poolKeyQuestionCodec.write(message) } }
+      case 'guestPassword':
+        return {
+          message: { $case: 'guestPassword', value: guestPasswordQuestionCodec.write(message) },
+        }
       case 'trust':
         return { message: { $case: 'trust', value: trustNoticeCodec.write(message) } }
       case 'coordinators':

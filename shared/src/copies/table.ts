@@ -48,6 +48,7 @@ export const COPY_RULES = {
     rollbacks: DROP,
     defaulted: RENEW,
     stopGrace: DROP,
+    bootChange: DROP,
   },
   Volume: { meta: KEEP, spec: KEEP, status: RENEW },
   ObjectMeta: {
@@ -143,6 +144,8 @@ export const COPY_RULES = {
     starts: DROP,
     poweredOn: DROP,
     rollback: DROP,
+    rescue: DROP,
+    reinstalls: DROP,
   },
   VolumeSpec: {
     sizeBytes: KEEP,

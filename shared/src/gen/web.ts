@@ -432,6 +432,26 @@ export const recordImportProgress: Method<{ readonly name?: string; readonly ses
   answer: () => RecordImportProgressResponseShape,
 }
 
+export const reinstallVirtualMachine: Method<{ readonly name?: string; readonly image?: string; readonly sshKeys?: readonly string[]; readonly userData?: string; readonly loginUser?: string; readonly keepVolume?: boolean; readonly requestId?: string; readonly graceSeconds?: number; readonly dryRun?: boolean; readonly expectedUid?: string }, ReinstallVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ReinstallVirtualMachine',
+  answer: () => ReinstallVirtualMachineResponseShape,
+}
+
+export const rescueVirtualMachine: Method<{ readonly name?: string; readonly image?: string; readonly sshKeys?: readonly string[]; readonly userData?: string; readonly loginUser?: string; readonly graceSeconds?: number; readonly dryRun?: boolean; readonly expectedUid?: string }, RescueVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/RescueVirtualMachine',
+  answer: () => RescueVirtualMachineResponseShape,
+}
+
+export const unrescueVirtualMachine: Method<{ readonly name?: string; readonly graceSeconds?: number; readonly dryRun?: boolean; readonly expectedUid?: string }, UnrescueVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/UnrescueVirtualMachine',
+  answer: () => UnrescueVirtualMachineResponseShape,
+}
+
+export const resetVirtualMachinePassword: Method<{ readonly name?: string; readonly user?: string; readonly password?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, ResetVirtualMachinePasswordResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ResetVirtualMachinePassword',
+  answer: () => ResetVirtualMachinePasswordResponseShape,
+}
+
 export const protectVirtualMachine: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number }, ProtectVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/ProtectVirtualMachine',
   answer: () => ProtectVirtualMachineResponseShape,
@@ -1774,6 +1794,25 @@ export interface WriteImportChunkResponse {
 }
 
 export interface RecordImportProgressResponse {
+}
+
+export interface ReinstallVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+  readonly deletedVolumes: readonly string[]
+}
+
+export interface RescueVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+}
+
+export interface UnrescueVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+}
+
+export interface ResetVirtualMachinePasswordResponse {
 }
 
 export interface ProtectVirtualMachineResponse {
@@ -4252,6 +4291,8 @@ const VirtualMachineStatusShape: Shape = {
   rollback: { maybe: () => VirtualMachineRollbackShape },
   sourceUid: { maybe: '' },
   machineType: { maybe: '' },
+  rescue: { maybe: () => VirtualMachineRescueShape },
+  reinstalls: { maybe: 0 },
 }
 
 const HostReservationShape: Shape = {
@@ -4321,6 +4362,14 @@ const VirtualMachineRollbackShape: Shape = {
   restoring: false,
   runPolicy: { after: 'RUN_POLICY_', unset: 'Always' },
   poweredOn: false,
+}
+
+const VirtualMachineRescueShape: Shape = {
+  image: '',
+  volume: '',
+  instanceId: '',
+  cloudInit: () => CloudInitShape,
+  wasStopped: false,
 }
 
 const BatchCreateVirtualMachinesResponseShape: Shape = {
@@ -4404,6 +4453,25 @@ const WriteImportChunkResponseShape: Shape = {
 }
 
 const RecordImportProgressResponseShape: Shape = {
+}
+
+const ReinstallVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+  deletedVolumes: [''],
+}
+
+const RescueVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+}
+
+const UnrescueVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+}
+
+const ResetVirtualMachinePasswordResponseShape: Shape = {
 }
 
 const ProtectVirtualMachineResponseShape: Shape = {

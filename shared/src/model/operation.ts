@@ -28,6 +28,8 @@ export const OPERATION_KINDS = Object.keys({
   VirtualMachineRollback: 0,
   VirtualMachineClone: 0,
   VirtualMachineImport: 0,
+  VirtualMachineReinstall: 0,
+  VirtualMachineRescue: 0,
   VolumeExport: 0,
   DiskWipe: 0,
   TenantDelete: 0,

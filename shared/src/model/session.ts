@@ -7,6 +7,8 @@ import type {
   ConsoleOutput,
   DesiredDelta,
   DesiredState,
+  GuestPasswordAnswer,
+  GuestPasswordQuestion,
   Heartbeat,
   Hello,
   HoldersAnswer,
@@ -31,6 +33,7 @@ export type AgentMessage =
   | ({ readonly type: 'console' } & ConsoleOutput)
   | ({ readonly type: 'screen' } & ScreenPicture)
   | ({ readonly type: 'poolKey' } & PoolKeyAnswer)
+  | ({ readonly type: 'guestPassword' } & GuestPasswordAnswer)
 
 /** From coordinator to agent. */
 export type CoordinatorMessage =
@@ -41,6 +44,7 @@ export type CoordinatorMessage =
   | ({ readonly type: 'console' } & ConsoleInput)
   | ({ readonly type: 'screen' } & ScreenQuestion)
   | ({ readonly type: 'poolKey' } & PoolKeyQuestion)
+  | ({ readonly type: 'guestPassword' } & GuestPasswordQuestion)
   | ({ readonly type: 'trust' } & TrustNotice)
   | { readonly type: 'coordinators'; readonly addresses: readonly string[] }
 

@@ -72,6 +72,8 @@ const spec = v.object({
       ({ input }) => `attaches volume ${input.volume} twice`,
     ),
   ),
+  /** The firmware does not fall back to the other disks. */
+  bootsFirstDiskOnly: v.optional(v.boolean()),
   interfaces: v.array(networkInterface),
   /** How long a shutdown may take before the VM is powered off. */
   stopSeconds: integer(0, 86_400),

@@ -7,6 +7,7 @@ import type {
   ConsoleInput,
   ConsoleOutput,
   DesiredState,
+  GuestPasswordQuestion,
   HardwareReadings,
   HardwareSection,
   Hello,
@@ -25,6 +26,8 @@ export interface SessionConsoles {
   readonly hasSsh?: boolean
   /** A PNG screenshot of a VM; throws with the reason if none is available. */
   capture(vmUid: string): Promise<Uint8Array>
+  /** Sets a password in a guest; throws with the reason if that fails. */
+  setPassword?(question: GuestPasswordQuestion): Promise<void>
 }
 
 /** The rest of the agent, as the session sees it. */

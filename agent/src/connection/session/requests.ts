@@ -1,11 +1,11 @@
 /**
- * Answers the coordinator's requests for VM screenshots, pool recovery keys and what holds a volume
- * open. The handlers never throw, and the session does not wait for them.
+ * Answers the coordinator's requests for VM screenshots, password resets, pool recovery keys and
+ * what holds a volume open. The handlers never throw, and the session does not wait for them.
  */
 
 import { errorChain } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
-import type { PoolKeyQuestion } from '@keelson/shared/model'
+import type { GuestPasswordQuestion, PoolKeyQuestion } from '@keelson/shared/model'
 import type { SessionContent } from './content.ts'
 import type { SessionLink } from './transport.ts'
 
@@ -59,5 +59,21 @@ export async function answerPoolKey(
     await link.send({ ...empty, recoveryKey: await content.usePoolKey(question) })
   } catch (error) {
     await link.send({ ...empty, refusal: errorChain(error) }).catch(() => undefined)
+  }
+}
+
+/** Sets a password in a guest, and sends the outcome. */
+export async function answerGuestPassword(
+  { content }: Responder,
+  link: SessionLink,
+  question: GuestPasswordQuestion,
+): Promise<void> {
+  const done = { type: 'guestPassword', id: question.id, refusal: '' } as const
+  try {
+    if (!content.consoles?.setPassword) throw new Error('this node cannot reset passwords')
+    await content.consoles.setPassword(question)
+    await link.send(done)
+  } catch (error) {
+    await link.send({ ...done, refusal: errorChain(error) }).catch(() => undefined)
   }
 }

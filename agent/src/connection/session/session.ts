@@ -16,7 +16,7 @@ import {
 import { type Clock, createSteadyClock, type Rng, type Timer } from '@keelson/shared/runtime'
 import type { SessionContent } from './content.ts'
 import { createOutbox, type Outbox } from './outbox.ts'
-import { answerPoolKey, sendHolders, sendScreenshot } from './requests.ts'
+import { answerGuestPassword, answerPoolKey, sendHolders, sendScreenshot } from './requests.ts'
 import {
   type ConnectionLimits,
   type ConnectionState,
@@ -136,6 +136,7 @@ export function startSession(options: SessionOptions): Session {
       ...(content.consoles && { opensConsoles: true, capturesScreens: true }),
       ...(content.consoles?.hasDisplays && { opensDisplays: true }),
       ...(content.consoles?.hasSsh && { opensSsh: true }),
+      ...(content.consoles?.setPassword && { setsGuestPasswords: true }),
     }
     const hello = { ...content.hello(), ...abilities }
     announced = changingPartOf(hello)
@@ -160,6 +161,8 @@ export function startSession(options: SessionOptions): Session {
         void sendScreenshot(options, link, message.id, message.machineUid)
       } else if (message.type === 'poolKey') {
         void answerPoolKey(options, link, message)
+      } else if (message.type === 'guestPassword') {
+        void answerGuestPassword(options, link, message)
       } else {
         throw new KeelsonError('INTERNAL', 'the coordinator welcomed this agent twice')
       }

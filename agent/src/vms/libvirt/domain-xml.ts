@@ -73,7 +73,7 @@ export function renderDomain(
   const { stopSeconds } = spec
   const body = renderBody(uid, spec, layout, node)
   const plugs = spec.disks.flatMap((disk, index) => [
-    renderDisk(disk, layout, node, `<boot order='${index + 1}'/>`),
+    renderDisk(disk, layout, node, renderBootOrder(spec, index)),
     ...(disk.seed ? [renderSeed(disk.seed, node)] : []),
   ])
   const title = `<title>${escapeXml(spec.name)}</title>`
@@ -100,6 +100,10 @@ export function renderDomain(
     '</devices></domain>',
   ]
   return { xml: `${xml.join('\n')}\n`, mark }
+}
+
+function renderBootOrder({ bootsFirstDiskOnly }: VmSpec, index: number): string {
+  return bootsFirstDiskOnly && index > 0 ? '' : `<boot order='${index + 1}'/>`
 }
 
 /** The element of one disk; `boot` says when it is booted from. */

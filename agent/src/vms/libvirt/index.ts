@@ -19,5 +19,5 @@ export {
   tapDeviceName,
 } from './domain-xml.ts'
 export { assignLayout } from './layout.ts'
-export { openVirsh } from './virsh.ts'
+export { openVirsh, type Virsh } from './virsh.ts'
 export { escapeXml } from './xml.ts'

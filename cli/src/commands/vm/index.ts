@@ -10,6 +10,7 @@ import type { View } from '../../output/index.ts'
 import type { Values } from '../../resource/index.ts'
 import { text, toggle } from '../../verb/index.ts'
 import { snapshotGroup } from '../vm-snapshot/index.ts'
+import { reinstall, rescue, unrescue } from './boot-disk.ts'
 import { clone } from './clone.ts'
 import { console } from './console.ts'
 import { create } from './create.ts'
@@ -19,6 +20,7 @@ import { vmKind } from './kind.ts'
 import { createFromManifest, exportedSpec } from './manifest.ts'
 import { move } from './move.ts'
 import { restart, start, stop } from './power.ts'
+import { resetPassword } from './reset-password.ts'
 import { rollback } from './rollback.ts'
 import { screen } from './screen.ts'
 import { ssh } from './ssh.ts'
@@ -78,6 +80,10 @@ export const vm = defineNoun(
     snapshotGroup,
     rollback,
     clone,
+    reinstall,
+    rescue,
+    unrescue,
+    resetPassword,
     ...protectionVerbs('VM', 'web', VirtualMachineServiceService.protectVirtualMachine),
     ssh,
     console,

@@ -63,7 +63,7 @@ export const vmKind: Kind<VirtualMachine> = {
     { title: 'CPUS', cell: ({ spec }) => String(spec?.compute?.vcpus ?? ''), right: true },
     { title: 'MEMORY', cell: ({ spec }) => size(spec?.compute?.memoryBytes), right: true },
     { title: 'DISKS', cell: ({ spec }) => String(spec?.disks.length ?? 0), right: true },
-    { title: 'RUNS', cell: runPolicy },
+    { title: 'RUNS', cell: (vm) => runPolicy(vm) + (vm.status?.rescue ? ',Rescue' : '') },
     { title: 'ADDRESS', cell: mainAddress },
     { title: 'ENGINE', cell: ({ status }) => status?.engine?.name ?? '', wide: true },
     { title: 'MESSAGE', cell: ({ status }) => status?.engine?.message ?? '', wide: true },
@@ -78,6 +78,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ...identityFields(meta),
       ['Phase', phase, toneOf(phase)],
       ['Runs', runPolicy(vm)],
+      ...rescueFields(vm),
       ['Node', status?.node ?? ''],
       ['Migrating to', status?.targetNode ?? '', 'warning'],
       ...engineFields(status?.engine),
@@ -129,6 +130,10 @@ function mainAddress({ status }: VirtualMachine): string {
 
 function evictionOf({ spec }: VirtualMachine): string {
   return evictionPolicyToJSON(spec?.evictionPolicy ?? 0)
+}
+
+function rescueFields({ status }: VirtualMachine): readonly Field[] {
+  return status?.rescue ? [['Rescue mode', `boots image ${status.rescue.image}`, 'warning']] : []
 }
 
 function failoverFields({ status }: VirtualMachine): readonly Field[] {

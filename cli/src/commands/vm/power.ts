@@ -31,7 +31,9 @@ const NAME = { name: argument('name of the VM', 'vm') }
 
 const MANUAL_POLICY =
   'A libvirt VM with the run policy Manual keeps that policy and its reservation.'
-const graceFlags = {
+
+/** For verbs that shut a guest down. */
+export const graceFlags = {
   force: toggle('power off at once, also during a shutdown; the guest loses unsaved data'),
   gracePeriod: durationMs('time for the guest to shut down before it is powered off (default: 2m)'),
 }
@@ -117,7 +119,8 @@ async function setRunning(
   await session.print(rowView(vmKind, response.virtualMachine, json))
 }
 
-async function graceSecondsOf(
+/** The `grace_seconds` of a request, from `graceFlags`. */
+export async function graceSecondsOf(
   session: Session,
   { force, gracePeriod }: PowerOptions,
 ): Promise<number | undefined> {

@@ -40,8 +40,8 @@ export const ssh = defineVerb({
     if (stdio) return relayStdio(session, name)
     const client = await session.client()
     const response = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })
-    const { meta, spec } = requireResponseField(response.virtualMachine, `VM "${name}"`)
-    const user = at > 0 ? args.name.slice(0, at) : spec?.cloudInit?.loginUser
+    const { meta, spec, status } = requireResponseField(response.virtualMachine, `VM "${name}"`)
+    const user = at > 0 ? args.name.slice(0, at) : (status?.rescue ?? spec)?.cloudInit?.loginUser
     // ssh keeps the first value of an option, so omit those that the user passes.
     const passes = (pattern: RegExp): boolean =>
       leadingOptions(args.command).some((option) => pattern.test(option))
@@ -51,8 +51,9 @@ export const ssh = defineVerb({
       ...(user && !passes(/^-(l|o[Uu]ser\b)/) ? ['-l', user] : []),
       ...(identity ? ['-i', identity] : []),
     ]
-    // Host keys and shared connections are filed under this name, which no other VM ever gets.
-    const host = `${meta?.uid}.keelson`
+    // Host keys and shared connections are filed under this name, which no other system ever gets.
+    const installed = status?.reinstalls ? `${meta?.uid}-${status.reinstalls}` : meta?.uid
+    const host = `${status?.rescue?.instanceId ?? installed}.keelson`
     const { env, signal } = session.terminal
     const { token } = await session.target()
     const { runAttached } = await import('@keelson/shared/exec')

@@ -69,6 +69,7 @@ function DiskActions({
 }: DiskProps & { readonly vm: VirtualMachine }): JSX.Element | null {
   const volume = useVolume(disk)
   if (vm.spec.disks.find(({ name }) => name === disk.name)?.bus === 'Firmware') return null
+  if (disk.volume === vm.status.rescue?.volume) return null
   return (
     <div class="actions">
       {volume && <ActionButtons actions={[GROW_VOLUME]} rows={[volume]} noun="volume" small />}

@@ -58,8 +58,8 @@ export function SshCommand({ of: vm }: Props): JSX.Element {
   if (!address) return <span class="dim">The VM has no IP address.</span>
   const source = vm.spec.disks[0]?.source
   const image = source?.type === 'NewVolume' ? source.newVolume.spec.image : undefined
-  const loginUser = vm.spec.cloudInit?.loginUser
-  const user = loginUser ?? DEFAULT_USER.exec(image ?? '')?.[0] ?? 'USER'
+  const loginUser = (vm.status.rescue ?? vm.spec).cloudInit?.loginUser
+  const user = loginUser ?? DEFAULT_USER.exec(vm.status.rescue?.image ?? image ?? '')?.[0] ?? 'USER'
   const isRelayed =
     !floating &&
     vm.status.engine?.name === 'libvirt' &&

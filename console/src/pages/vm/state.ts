@@ -15,7 +15,8 @@ const PHASES: Readonly<Record<VirtualMachine['status']['phase'], StatusLabel>> =
 }
 
 /** A VM's status label. */
-export const vmStatusLabel = ({ status }: VirtualMachine): StatusLabel => PHASES[status.phase]
+export const vmStatusLabel = ({ status }: VirtualMachine): StatusLabel =>
+  status.rescue && status.phase === 'Running' ? ['warn', 'Rescue mode'] : PHASES[status.phase]
 
 /** Those that the guest has, or those that are reserved for it. */
 export function addressesOf({ status }: VirtualMachine): readonly string[] {

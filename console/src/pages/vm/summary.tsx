@@ -36,6 +36,7 @@ export function Summary({ of: vm }: { readonly of: VirtualMachine }): JSX.Elemen
           ],
           ['Failover', <Failover key="failover" of={vm} />],
           ['Failover node', <NodeLink key="host" name={status.standbyNode} />],
+          ...(status.rescue ? [['Rescue image', status.rescue.image] as const] : []),
           ['Run policy', humanizeName(spec.runPolicy)],
           ['Started', status.startedAt === undefined ? '–' : ago(status.startedAt)],
           ['Deletion protection', spec.deletionProtection ? 'on' : 'off'],

@@ -26,6 +26,7 @@ const NAME_FIELDS: ReadonlySet<string> = new Set([
   'discardNode',
   'disk',
   'fromNode',
+  'image',
   'kind',
   'namespace',
   'pool',

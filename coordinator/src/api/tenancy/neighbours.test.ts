@@ -243,6 +243,10 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ListVmSnapshots: ({ machine }) => [...page(NOBODY), { virtualMachine: machine }],
   GetVmSnapshot: ({ machine }) => [{ name: machine }],
   DeleteVmSnapshot: ({ machine }) => [{ name: machine, dryRun }],
+  ReinstallVirtualMachine: ({ machine }) => [{ name: machine, image: 'os', dryRun }],
+  RescueVirtualMachine: ({ machine }) => [{ name: machine, image: 'os', dryRun }],
+  UnrescueVirtualMachine: ({ machine }) => [{ name: machine, dryRun }],
+  ResetVirtualMachinePassword: ({ machine }) => [{ name: machine, user: 'a', password: 'b' }],
   RollbackVirtualMachine: ({ machine }) => [
     { name: machine, snapshot: 'till', restart: true, dryRun },
     { name: 'till', snapshot: machine, restart: true, dryRun },

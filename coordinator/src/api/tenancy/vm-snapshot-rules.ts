@@ -42,11 +42,13 @@ function ownSnapshot(check: SpecCheck): FieldRule {
   }
 }
 
-/** Rules for the sources of snapshots, backups, rollbacks and clones. */
+/** Rules for the sources of snapshots, backups, rollbacks, reinstalls, rescues and clones. */
 export const VM_SNAPSHOTS: FieldTable<FieldRule> = {
   CreateVmSnapshotRequest: { virtualMachine: ownVm(ownsWritableDisks) },
   CreateBackupRequest: { virtualMachine: ownVm(ownsWritableDisks) },
   RollbackVirtualMachineRequest: { snapshot: ownSnapshot(ownsWritableDisks) },
+  ReinstallVirtualMachineRequest: { name: ownVm(ownsWritableDisks) },
+  RescueVirtualMachineRequest: { name: ownVm(ownsWritableDisks) },
   CloneVirtualMachineRequest: {
     virtualMachine: ownVm(couldCreate),
     snapshot: ownSnapshot(couldCreate),

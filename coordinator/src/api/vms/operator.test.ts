@@ -37,7 +37,9 @@ it("an operator cannot stop another tenant's VM", async () => {
 })
 
 it('an operator cannot call a method that destroys data', () => {
-  const destructive = cluster.methods.filter((name) => /Delete|Remove|Rollback|Wipe/.test(name))
+  const destructive = cluster.methods.filter((name) =>
+    /Delete|Reinstall|Remove|Rollback|Wipe/.test(name),
+  )
   expect(destructive).toContain('RollbackVirtualMachine')
   expect(destructive.filter((name) => mayCall('operator', name))).toEqual([])
 })

@@ -42,6 +42,7 @@ import { vmDefaultsHandlers } from './defaults.ts'
 import { vmEngineHandlers } from './engine.ts'
 import { getVmHandler } from './get.ts'
 import { checkOperatorUpdate } from './operator.ts'
+import { repairHandlers } from './repair.ts'
 import { rollbackAndCloneHandlers } from './snapshots.ts'
 
 /** Most creations in one batch. */
@@ -56,6 +57,7 @@ export function virtualMachineHandlers(
     getVirtualMachine: getVmHandler(current),
     ...vmEngineHandlers(current),
     ...rollbackAndCloneHandlers(current),
+    ...repairHandlers(current),
     ...vmDefaultsHandlers(current),
 
     async createVirtualMachine(request, context) {

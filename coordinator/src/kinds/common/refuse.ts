@@ -30,6 +30,17 @@ export function refuseVolumeInUse({ meta }: Refused, problem: string, ...details
   refuseOccupied(`volume "${meta.name}" ${problem}`, ...details)
 }
 
+/** The message with which an attempt is refused; undefined if it succeeds. */
+export function refusalOf(attempt: () => unknown): string | undefined {
+  try {
+    attempt()
+    return undefined
+  } catch (error) {
+    if (error instanceof KeelsonError) return error.message
+    throw error
+  }
+}
+
 /** A placement error with its report, which names the closest candidate first. */
 export function notPlaceable(report: PlacementReport): KeelsonError {
   const rejected = report.nodes.filter((verdict) => verdict.rejectedBy !== '')

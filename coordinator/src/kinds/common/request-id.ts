@@ -1,13 +1,16 @@
 /**
- * Detects retried rollbacks by storing the client's request ID as a label of the operation. A
- * rollback creates nothing whose name would identify a retry.
+ * Detects retried rollbacks and reinstalls by storing the client's request ID as a label of the
+ * operation. They create nothing whose name would identify a retry.
  */
 import { type Operation, type Snapshot, subjectName } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../state/index.ts'
+import type { Labels } from './command.ts'
 import { refuseInvalid } from './refuse.ts'
 
 const REQUEST_LABEL = 'keelson.io/request-id'
 const SNAPSHOT_LABEL = 'keelson.io/snapshot-uid'
+/** The UID of the object that an operation works on. */
+export const SUBJECT_LABEL = 'keelson.io/subject-uid'
 const REQUEST_ID = /^[a-z\d]([\w.-]{0,61}[a-z\d])?$/i
 
 type AnySnapshot = Pick<Snapshot, 'meta'>
@@ -21,7 +24,7 @@ export function operationOfRequest(
   if (requestId === '') return undefined
   const table = subject.startsWith('vm/') ? state.virtualMachines : state.volumes
   // Older operations belong to an earlier object of the same name.
-  const since = table.get(subjectName({ subject }))?.meta.createdAt ?? 0
+  const { createdAt: since = 0, uid = '' } = table.get(subjectName({ subject }))?.meta ?? {}
   const matches = [...state.operations.values()].filter(
     (one) => one.subject === subject && one.meta.labels[REQUEST_LABEL] === requestId,
   )
@@ -30,7 +33,9 @@ export function operationOfRequest(
     [...state.snapshots.values(), ...state.table('vmSnapshot').values()].some(
       ({ meta }) => meta.uid === labels[SNAPSHOT_LABEL],
     )
-  return matches.find(({ meta }) => meta.createdAt >= since) ?? matches.find(hasSnapshot)
+  const isOfObject = ({ meta }: Operation): boolean =>
+    meta.createdAt >= since || meta.labels[SUBJECT_LABEL] === uid
+  return matches.find(isOfObject) ?? matches.find(hasSnapshot)
 }
 
 /** The operation's name if this is a retry. INVALID_ARGUMENT if the ID was for another snapshot. */
@@ -48,17 +53,27 @@ export function retriedRollback(
   return meta?.name
 }
 
-/** Labels a new operation with its request, if that has an ID. */
+/** Labels a new rollback with its request, if that has an ID. */
 export function recordRequest(
   draft: Draft,
   name: string,
   requestId: string,
   snapshot: AnySnapshot,
 ): void {
+  labelRequest(draft, name, requestId, { [SNAPSHOT_LABEL]: snapshot.meta.uid })
+}
+
+/** Labels a new operation with its request's ID, if any, and with what a retry has to match. */
+export function labelRequest(
+  draft: Draft,
+  name: string,
+  requestId: string,
+  parameters: Labels,
+): void {
   if (requestId === '') return
   if (!REQUEST_ID.test(requestId))
     refuseInvalid('request_id: use up to 63 letters and digits, with "-", "_" or "." between them')
   const operation = draft.get('operation', name)!
-  const labels = { [REQUEST_LABEL]: requestId, [SNAPSHOT_LABEL]: snapshot.meta.uid }
+  const labels = { [REQUEST_LABEL]: requestId, ...parameters }
   draft.put('operation', name, { ...operation, meta: { ...operation.meta, labels } })
 }

@@ -14,6 +14,7 @@ import { createAgentRequests } from './agent-requests.ts'
 import { type Console, type ConsoleKind, createConsoles } from './consoles.ts'
 import { createDesiredStateSender } from './desired-state-sender.ts'
 import type { SyncFault } from './faults.ts'
+import { createGuestPasswordRequests, type GuestPasswordRequest } from './guest-passwords.ts'
 import { askForHolders, HOLDERS_TIMEOUT_MS } from './holders.ts'
 import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
 import { mergeMetricsWithRates } from './rates.ts'
@@ -56,6 +57,8 @@ export interface Dispatcher {
   captureScreen(node: string, vmUid: string): Promise<Uint8Array>
   /** Gets or uses a pool's recovery key; raises as `PoolKeyRequests.ask`. */
   usePoolKey(node: string, request: PoolKeyRequest): Promise<string>
+  /** Sets a password in a guest; raises as `GuestPasswordRequests.ask`. */
+  setGuestPassword(node: string, request: GuestPasswordRequest): Promise<void>
   /** Closes the session of a node that was marked offline, so it reconnects with a full report. */
   expel(node: string): void
   /** Ends every session; agents dial again. */
@@ -76,6 +79,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const holders = createAgentRequests<readonly string[]>(clock, HOLDERS_TIMEOUT_MS)
   const screens = createScreenshotRequests(clock)
   const poolKeys = createPoolKeyRequests(clock)
+  const passwords = createGuestPasswordRequests(clock)
   const consoles = createConsoles()
   const documents = createDesiredStateSender(pipeline, clock, sessions)
   const door = createSessionAdmission(options, sessions)
@@ -116,6 +120,8 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
         return screens.answered(message)
       case 'poolKey':
         return poolKeys.answered(session, message)
+      case 'guestPassword':
+        return passwords.answered(session, message)
       case 'console':
         return consoles.said(session.link, message)
       case 'observed':
@@ -145,6 +151,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     hasDisplays: (node) => canOpen(sessions.get(node), 'display'),
     captureScreen: (node, vmUid) => screens.capture(sessions.get(node), vmUid),
     usePoolKey: (node, request) => poolKeys.ask(sessions.get(node), request),
+    setGuestPassword: (node, request) => passwords.ask(sessions.get(node), request),
     presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
     expel: (node) => expel(sessions.get(node)),
     stop(error) {

@@ -46,6 +46,7 @@ export interface Session {
   readonly opensDisplays: boolean
   readonly opensSsh: boolean
   readonly capturesScreens: boolean
+  readonly setsGuestPasswords: boolean
   /** The last desired state sent, cached while another may follow soon. */
   sent: SentDesiredState | undefined
   readonly faults: SessionFaults
@@ -83,6 +84,7 @@ export function newSession(
     opensDisplays: hello.opensDisplays === true,
     opensSsh: hello.opensSsh === true,
     capturesScreens: hello.capturesScreens === true,
+    setsGuestPasswords: hello.setsGuestPasswords === true,
     sent: undefined,
     sentGeneration: 0,
     sentAt: 0,

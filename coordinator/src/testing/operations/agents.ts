@@ -11,6 +11,7 @@ import {
   type Replica,
   wasProvisioned,
 } from '@keelson/shared/model'
+import { decodeItem } from '@keelson/shared/node-items'
 import { isOnline } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import type { StateView } from '../../state/index.ts'
@@ -82,10 +83,14 @@ const LAYER = { id: '0'.repeat(64), lengthBytes: 1024, sha256: '0'.repeat(64) }
 function withResult(
   state: StateView,
   node: string,
-  { intent, kind, uid }: DesiredItem,
+  { intent, kind, spec, uid }: DesiredItem,
   item: ObservedItem,
 ): ObservedItem {
   if (intent === 'Absent') return item
+  if (kind === 'image') {
+    const written = decodeItem('image', 'spec', spec).volumes.map((volume) => volume.uid)
+    return { ...item, status: { format: 'raw', sizeBytes: 2 ** 20, written } }
+  }
   if (kind === 'backupJob') return { ...item, status: { layers: [LAYER], repositories: 0 } }
   const vm = [...state.virtualMachines.values()].find(({ meta }) => meta.uid === uid)?.status
   if (vm?.targetNode !== node) return item

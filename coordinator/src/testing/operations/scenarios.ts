@@ -32,7 +32,7 @@ export interface Scenario {
 }
 
 const CAPABILITIES =
-  'file,drbd,kvm,machine,machine-watchdog,machine-move,backupJob,volumeExport,volumeImport'
+  'file,drbd,kvm,image,machine,machine-watchdog,machine-move,backupJob,volumeExport,volumeImport'
 const SNAPSHOT = 'snapshot create s --volume v'
 const ATTACH = 'volume attach v --node a'
 const MOVE = 'volume move v --from a --to d'
@@ -80,6 +80,21 @@ function restoreBackup({ run }: ModelCluster): void {
     start: false,
     labels: {},
   })
+}
+
+function createImage({ run }: ModelCluster): void {
+  const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
+  run('CreateImage', 'os', { name: 'os', labels: {}, spec })
+}
+
+const FROM_IMAGE = { name: 'web', image: 'os', sshKeys: [] }
+
+function reinstallVm({ run }: ModelCluster): void {
+  run('ReinstallVirtualMachine', 'web', { ...FROM_IMAGE, keepVolume: false, requestId: '' })
+}
+
+function rescueVm({ run }: ModelCluster): void {
+  run('RescueVirtualMachine', 'web', FROM_IMAGE)
 }
 
 function cloneVm(nodes: readonly string[]): ScenarioStep {
@@ -216,6 +231,15 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     { variant: 'on another node', prepare: VM, start: [cloneVm(['d'])] },
   ],
   VirtualMachineImport: [{ start: [importVm] }],
+  VirtualMachineReinstall: [{ prepare: [...VM, createImage], start: [reinstallVm] }],
+  VirtualMachineRescue: [
+    { prepare: [...VM, createImage], start: [rescueVm] },
+    {
+      variant: 'leaving',
+      prepare: [...VM, createImage, rescueVm],
+      start: [({ run }) => run('UnrescueVirtualMachine', 'web', { name: 'web' })],
+    },
+  ],
   VolumeExport: [{ start: [({ run }) => run('ExportVolume', 'v', { name: 'v' })] }],
   TenantDelete: [
     { prepare: ['tenant make', 'tenant create shop'], start: [deleteTenant] },

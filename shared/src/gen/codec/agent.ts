@@ -111,6 +111,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   capturesScreens: to.optional(to.bool),
   opensDisplays: to.optional(to.bool),
   opensSsh: to.optional(to.bool),
+  setsGuestPasswords: to.optional(to.bool),
   transferAddress: to.optional(to.text),
   hypervisor: to.optional(nodeHypervisorCodec),
 })
@@ -252,6 +253,18 @@ export const desiredDeltaCodec = to.record<pb.DesiredDelta, model.DesiredDelta>(
   baseGeneration: to.int64,
   next: to.required(desiredStateCodec),
   unnamed: to.texts,
+})
+
+export const guestPasswordQuestionCodec = to.record<pb.GuestPasswordQuestion, model.GuestPasswordQuestion>({
+  id: to.int64,
+  vmUid: to.text,
+  user: to.text,
+  password: to.text,
+})
+
+export const guestPasswordAnswerCodec = to.record<pb.GuestPasswordAnswer, model.GuestPasswordAnswer>({
+  id: to.int64,
+  refusal: to.text,
 })
 
 export const poolKeyQuestionCodec = to.record<pb.PoolKeyQuestion, model.PoolKeyQuestion>({

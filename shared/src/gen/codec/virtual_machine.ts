@@ -130,6 +130,14 @@ export const virtualMachineRollbackCodec = to.record<pb.VirtualMachineRollback, 
   poweredOn: to.bool,
 })
 
+export const virtualMachineRescueCodec = to.record<pb.VirtualMachineRescue, model.VirtualMachineRescue>({
+  image: to.text,
+  volume: to.text,
+  instanceId: to.text,
+  cloudInit: to.required(cloudInitCodec),
+  wasStopped: to.bool,
+})
+
 export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, model.VirtualMachineStatus>({
   phase: virtualMachinePhaseCodec,
   conditions: to.list(conditionCodec),
@@ -149,6 +157,8 @@ export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, mode
   rollback: to.optional(virtualMachineRollbackCodec),
   sourceUid: to.optional(to.text),
   machineType: to.optional(to.text),
+  rescue: to.optional(virtualMachineRescueCodec),
+  reinstalls: to.optional(to.number),
 })
 
 export const virtualMachineCodec = to.record<pb.VirtualMachine, model.VirtualMachine>({

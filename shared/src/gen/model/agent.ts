@@ -189,6 +189,8 @@ export interface Hello {
   readonly opensDisplays?: boolean
   /** Whether the agent supports ConsoleInput.ssh. */
   readonly opensSsh?: boolean
+  /** Whether the agent answers a GuestPasswordQuestion. */
+  readonly setsGuestPasswords?: boolean
   /** IP address on which the agent serves transfers; absent if it does not support them. */
   readonly transferAddress?: string
   /** Absent until the agent has probed libvirt. */
@@ -475,6 +477,26 @@ export interface DesiredDelta {
    * This removes nothing from the host: only ABSENT does.
    */
   readonly unnamed: readonly string[]
+}
+
+/** Sets the password of an account in a guest. */
+export interface GuestPasswordQuestion {
+  /** Comes back with the answer. */
+  readonly id: number
+  /** UUID of the VM. */
+  readonly vmUid: string
+  /** Name of the account. */
+  readonly user: string
+  /** The new password. */
+  readonly password: string
+}
+
+/** The outcome of a GuestPasswordQuestion. */
+export interface GuestPasswordAnswer {
+  /** Of the question. */
+  readonly id: number
+  /** Why the request failed; empty on success. */
+  readonly refusal: string
 }
 
 /** Asks for a pool's recovery key, or unlocks the pool with it. */

@@ -242,6 +242,20 @@ export interface VirtualMachineRollback {
   readonly poweredOn: boolean
 }
 
+/** The temporary system that a VM boots in rescue mode. */
+export interface VirtualMachineRescue {
+  /** Name of the image. */
+  readonly image: string
+  /** Name of the rescue disk's volume, which is deleted when the VM leaves rescue mode. */
+  readonly volume: string
+  /** cloud-init instance ID of the rescue system. */
+  readonly instanceId: string
+  /** cloud-init data of the rescue system. */
+  readonly cloudInit: CloudInit
+  /** Whether the VM was stopped before, and so stays stopped afterward. */
+  readonly wasStopped: boolean
+}
+
 /** Placement and observed state of a VM. */
 export interface VirtualMachineStatus {
   /** Lifecycle phase of the VM. */
@@ -262,7 +276,7 @@ export interface VirtualMachineStatus {
   readonly reserved?: HostReservation
   /** Resources reserved on target_node during a migration. */
   readonly targetReserved?: HostReservation
-  /** Its disks, in the order of the spec. */
+  /** Its disks, in the order of the spec, followed by the rescue disk if it has one. */
   readonly disks: readonly VirtualMachineDiskStatus[]
   /** Its interfaces, in the order of the spec. */
   readonly interfaces: readonly VirtualMachineInterfaceStatus[]
@@ -286,6 +300,10 @@ export interface VirtualMachineStatus {
   readonly sourceUid?: string
   /** QEMU machine type that a libvirt VM keeps across restarts and nodes, such as "pc-q35-7.2". */
   readonly machineType?: string
+  /** Set while the VM is in rescue mode. */
+  readonly rescue?: VirtualMachineRescue
+  /** Number of completed reinstalls. */
+  readonly reinstalls?: number
 }
 
 /**

@@ -77,11 +77,13 @@ it('every pair of operations is refused, or both end', { timeout: 300_000 }, asy
     VolumeVerify yields to VolumeResize, ReplicaAdd, VolumeMove, VolumeRollback
     VolumeMove excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
     VolumeRollback excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, Rebalance, NodeDrain, PoolDrain, BackupCreate, VolumeExport
-    VirtualMachineMove excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineClone
+    VirtualMachineMove excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
     BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, VirtualMachineRollback, VirtualMachineClone
-    VirtualMachineRollback excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone
+    VirtualMachineRollback excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
     VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport
     VirtualMachineImport excludes VolumeRollback, PoolDrain
+    VirtualMachineReinstall excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineRescue
+    VirtualMachineRescue excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineReinstall
     VolumeExport excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone"
   `)
 })

@@ -13,6 +13,7 @@ import { volumeRollback } from '../../storage/snapshot/rollback.ts'
 import { snapshotRestore, volumeClone } from '../../storage/volume/clone.ts'
 import { volumeResize } from '../../storage/volume/resize.ts'
 import { volumeExportOperation } from '../../storage/volume-export/export.ts'
+import { vmReinstall, vmRescue } from '../../vms/boot-disk/operation.ts'
 import { vmMigration } from '../../vms/vm/migration.ts'
 import { vmImportOperation } from '../../vms/vm-import/operation.ts'
 import { vmClone } from '../../vms/vm-snapshot/clone-operation.ts'
@@ -40,6 +41,8 @@ export const OPERATION_TYPES: OperationTypes = registerOperationTypes({
   VirtualMachineRollback: vmRollback,
   VirtualMachineClone: vmClone,
   VirtualMachineImport: vmImportOperation,
+  VirtualMachineReinstall: vmReinstall,
+  VirtualMachineRescue: vmRescue,
   VolumeExport: volumeExportOperation,
   DiskWipe: diskWipe,
   TenantDelete: tenantDelete,

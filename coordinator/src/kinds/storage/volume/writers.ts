@@ -1,6 +1,6 @@
 /** Finds the VMs that write to a volume. */
 import type { VirtualMachine, VirtualMachineDisk } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import { rescueDisks, type StateView } from '../../../state/index.ts'
 
 /** Name of the volume behind a disk. */
 export function volumeOf({ source }: VirtualMachineDisk): string {
@@ -21,6 +21,8 @@ export function writerElsewhere(
         status.node !== '' &&
         status.node !== node &&
         status.targetNode !== node &&
-        spec.disks.some((disk) => volumeOf(disk) === volume && !disk.readOnly),
+        [...spec.disks, ...rescueDisks(status)].some(
+          (disk) => volumeOf(disk) === volume && !disk.readOnly,
+        ),
     )
 }

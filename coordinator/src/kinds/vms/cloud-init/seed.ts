@@ -19,11 +19,11 @@ export function buildCloudInitSeed(
   state: StateView,
   { meta, spec, status }: VirtualMachine,
 ): Readonly<Record<string, string>> | undefined {
-  const { cloudInit } = spec
+  const { cloudInit } = status.rescue ?? spec
   if (!cloudInit) return undefined
   const metaData = {
     // cloud-init runs again when this changes.
-    'instance-id': meta.uid,
+    'instance-id': status.rescue?.instanceId ?? meta.uid,
     'local-hostname': localName(meta.name),
     'public-keys': cloudInit.sshKeys,
   }

@@ -6,7 +6,6 @@
  *
  * The VM cannot be changed or started meanwhile, so no guest sees a mix of old and new disks.
  */
-import { KeelsonError } from '@keelson/shared/errors'
 import {
   type Operation,
   subjectName,
@@ -31,7 +30,7 @@ import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findSnapshot, findVm, findVolume } from '../../common/lookup.ts'
-import { refuseOccupied } from '../../common/refuse.ts'
+import { refusalOf, refuseOccupied } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
 import {
   decideRollbackSnapshot,
@@ -40,7 +39,7 @@ import {
 } from '../../storage/snapshot/rollback.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
-import { needsPlacement } from '../vm/phase.ts'
+import { hasFinished, needsPlacement } from '../vm/phase.ts'
 import { decideUpdateVirtualMachine } from '../vm/update.ts'
 import { findVmSnapshot, requireUsable } from './status.ts'
 
@@ -138,11 +137,6 @@ export const vmRollback: OperationType<VirtualMachine, 'Stopping' | 'Restoring'>
   blocksWorkload: true,
   whyNotCancellable: ({ meta }) =>
     `the disks of VM "${meta.name}" are being replaced; this can no longer be cancelled`,
-}
-
-/** Giving such a VM its run policy back would run its guest a second time. */
-function hasFinished({ spec, status }: VirtualMachine): boolean {
-  return status.phase === 'Stopped' && ['Once', 'RerunOnFailure'].includes(spec.runPolicy)
 }
 
 /** Compute and disks come from the snapshot. Addresses, rules and policies stay as they are. */
@@ -254,14 +248,4 @@ function end(draft: Draft, vm: VirtualMachine, message: string): StepResult<Virt
   const next = draft.get('virtualMachine', vm.meta.name)!
   if (problem !== undefined) return [next, `${message}, but the VM cannot start: ${problem}`]
   return [poweredOn ? { ...next, status: { ...next.status, poweredOn } } : next, message]
-}
-
-function refusalOf(attempt: () => unknown): string | undefined {
-  try {
-    attempt()
-    return undefined
-  } catch (error) {
-    if (error instanceof KeelsonError) return error.message
-    throw error
-  }
 }

@@ -37,7 +37,7 @@ export function decideDeleteVirtualMachine(
   if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', help)
   if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
   const draft = createDraft(state, stamp)
-  const volumes = keepVolumes ? [] : volumesOfItsOwn(vm)
+  const volumes = keepVolumes ? rescueVolumes(vm) : volumesOfItsOwn(vm)
   for (const volume of volumes) {
     refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
     refuseShared(state, volume, name)
@@ -128,8 +128,13 @@ export function finishVmDeletion(draft: Draft, vm: VirtualMachine): void {
   removeVm(draft, vm, volumesOfItsOwn(vm).filter(isFree))
 }
 
-function volumesOfItsOwn({ spec }: VirtualMachine): string[] {
-  return newVolumesOf(spec).flatMap(({ keep, name }) => (keep ? [] : name))
+function volumesOfItsOwn(vm: VirtualMachine): string[] {
+  const created = newVolumesOf(vm.spec).flatMap(({ keep, name }) => (keep ? [] : name))
+  return [...created, ...rescueVolumes(vm)]
+}
+
+function rescueVolumes({ status: { rescue } }: VirtualMachine): string[] {
+  return rescue ? [rescue.volume] : []
 }
 
 function refuseShared(state: StateView, volume: string, name: string): void {

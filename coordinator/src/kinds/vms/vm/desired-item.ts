@@ -3,7 +3,7 @@
 import { flatName, type RunPolicy, type VirtualMachine } from '@keelson/shared/model'
 import type { ItemSpec, VmDiskSpec } from '@keelson/shared/node-items'
 import { bridgeNamed } from '../../../placement/index.ts'
-import type { StateView, VmRecord } from '../../../state/index.ts'
+import { rescueDisks, type StateView, type VmRecord } from '../../../state/index.ts'
 import { vmGenerationId } from '../../common/generation-id.ts'
 import { ETHERNET_MTU, INTEGRATION_BRIDGE } from '../../networks/network/records.ts'
 import { buildCloudInitSeed } from '../cloud-init/index.ts'
@@ -52,7 +52,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
     cpuIds: pinnedCpus(vm),
     devices: devices.flatMap(({ pciAddress }) => pciAddress || []),
     disks: [
-      ...spec.disks.map((disk) => ({
+      ...[...rescueDisks(status), ...spec.disks].map((disk) => ({
         name: disk.name,
         volume: volumes.get(disk.name) ?? '',
         bus: disk.bus,
@@ -61,6 +61,8 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
       })),
       ...(files ? [seed] : []),
     ],
+    // The VM's own system would take the rescue seed for a new instance.
+    bootsFirstDiskOnly: status.rescue && true,
     interfaces: status.interfaces.map((one, index) => {
       const { macAddress, name: nic, network, portKey } = one
       const own = portKey === undefined ? undefined : state.table('network').get(network)

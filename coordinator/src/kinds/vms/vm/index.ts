@@ -14,6 +14,7 @@ import { decideDeleteVirtualMachine } from './delete.ts'
 import { decideReportKubeVirt } from './engine-setting.ts'
 import { decideMoveVirtualMachine } from './migration.ts'
 import { onNodes } from './on-nodes.ts'
+import { decideRecordPasswordReset } from './password.ts'
 import { decidePowerVirtualMachine } from './power.ts'
 import { decideReportVirtualMachine } from './report.ts'
 import { virtualMachines } from './resource.ts'
@@ -81,6 +82,7 @@ declare module '../../common/command.ts' {
       /** Absent if the engine has nothing of it any more. */
       readonly report?: EngineReport
     }
+    readonly RecordPasswordReset: { readonly name: string; readonly user: string }
     readonly RefreshVirtualMachines: { readonly machines: readonly string[] }
   }
 }
@@ -98,6 +100,7 @@ export const virtualMachine = defineKind({
     MoveVirtualMachine: decideMoveVirtualMachine,
     DeleteVirtualMachine: decideDeleteVirtualMachine,
     ReportVirtualMachine: decideReportVirtualMachine,
+    RecordPasswordReset: decideRecordPasswordReset,
     RefreshVirtualMachines: decideRefreshVirtualMachines,
   },
 })

@@ -33,6 +33,11 @@ export function hasGuest(vm: VirtualMachine): boolean {
   return isOnNode(vm) && !(engine?.phase === 'Starting' && engine.node === '')
 }
 
+/** Halting such a VM and restoring its run policy would run its guest a second time. */
+export function hasFinished({ spec, status }: VirtualMachine): boolean {
+  return status.phase === 'Stopped' && ['Once', 'RerunOnFailure'].includes(spec.runPolicy)
+}
+
 /** Whether its guest is on the node that the VM has, as far as anybody knows. */
 export function runsOnAssignedNode(vm: VirtualMachine): boolean {
   const { engine, node } = vm.status

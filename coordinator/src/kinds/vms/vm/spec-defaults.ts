@@ -1,19 +1,14 @@
 /** Fills in the defaults of a VM's spec that depend on the cluster. */
-import {
-  localName,
-  type VirtualMachineDisk,
-  type VirtualMachineSpec,
-  type VolumeSpec,
-} from '@keelson/shared/model'
+import type { VirtualMachineDisk, VirtualMachineSpec, VolumeSpec } from '@keelson/shared/model'
 import { defaultClassOf, type StateView } from '../../../state/index.ts'
 import { findVolume, type ResourceOrigin } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isAgentEngine } from './agent-engine.ts'
 import { resolveCpuModel } from './cpu-model.ts'
 import { LIBVIRT } from './libvirt.ts'
+import { freeVolumeName, withReinstalledNames } from './volume-names.ts'
 
 const FIRMWARE_BYTES = 2 ** 22
-const LONGEST_NAME = 63
 
 /**
  * The spec with a CPU model for "baseline", and with a disk for TPM and UEFI state. A VM that is
@@ -28,7 +23,7 @@ export function completeVmSpec(
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
   const spec = withDefaultClass(
-    withProtection(asked, existing?.spec),
+    withProtection(withReinstalledNames(asked, existing), existing?.spec),
     defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),
     existing?.spec,
   )
@@ -104,21 +99,11 @@ function firmwareDisk(
   }
   // What the TPM has sealed on a volume that stays is of no use without it.
   const keep = tpm && source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
-  const newVolume = { name: tpm ? '' : freeVolumeName(state, vm), keep, spec }
+  const newVolume = { name: tpm ? '' : freeVolumeName(state, vm, 'firmware'), keep, spec }
   return {
     name: disks.some(({ name }) => name === 'firmware') ? 'firmware-state' : 'firmware',
     source: { type: 'NewVolume', newVolume },
     bus: 'Firmware',
     readOnly: false,
-  }
-}
-
-/** An earlier VM of this name may have left its volume behind, and a long name needs shortening. */
-function freeVolumeName(state: StateView, vm: string): string {
-  for (let attempt = 1; ; attempt++) {
-    const suffix = attempt === 1 ? '-firmware' : `-firmware-${attempt}`
-    const excess = Math.max(0, localName(vm).length + suffix.length - LONGEST_NAME)
-    const name = vm.slice(0, vm.length - excess).replace(/-+$/, '') + suffix
-    if (!state.volumes.has(name)) return name
   }
 }

@@ -4,6 +4,14 @@
  */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 
+const BOOT_IMAGE = {
+  name: ref('own', 'virtualMachine'),
+  image: ref('use', 'image'),
+  sshKeys: 'plain',
+  userData: 'plain',
+  loginUser: 'plain',
+} as const
+
 /** Tenant access to VMs and their consoles. */
 export const tenancy: Tenancy = {
   noun: 'VM',
@@ -14,6 +22,10 @@ export const tenancy: Tenancy = {
     ImportVirtualMachine: 'create',
     WriteImportChunk: 'change',
     RecordImportProgress: 'change',
+    ReinstallVirtualMachine: 'change',
+    RescueVirtualMachine: 'change',
+    UnrescueVirtualMachine: 'change',
+    ResetVirtualMachinePassword: 'change',
     OpenConsole: 'change',
     OpenDisplay: 'change',
     OpenSsh: 'change',
@@ -46,6 +58,16 @@ export const tenancy: Tenancy = {
     OpenDisplayRequest: { virtualMachine: ref('own', 'virtualMachine') },
     OpenSshRequest: { virtualMachine: ref('own', 'virtualMachine') },
     CaptureScreenRequest: { virtualMachine: ref('own', 'virtualMachine') },
+    ReinstallVirtualMachineRequest: { ...BOOT_IMAGE, requestId: 'plain' },
+    ReinstallVirtualMachineResponse: { deletedVolumes: ref('see', 'volume') },
+    RescueVirtualMachineRequest: BOOT_IMAGE,
+    UnrescueVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
+    VirtualMachineRescue: { image: ref('see', 'image'), volume: ref('see', 'volume') },
+    ResetVirtualMachinePasswordRequest: {
+      name: ref('own', 'virtualMachine'),
+      user: 'plain',
+      password: 'plain',
+    },
     // A random id, known only to the user who opened the console.
     WriteConsoleRequest: { console: 'plain' },
     ComputeDemand: { cpuModel: 'plain', cpuFeatures: 'plain', architecture: 'plain' },

@@ -74,7 +74,7 @@ export function decideUpdateVirtualMachine(
     status: {
       ...withPower(before, spec),
       ...heldAfterResize(before, spec.compute),
-      disks: diskStatuses(spec),
+      disks: diskStatuses(spec, before.status),
       interfaces: withGuestAddresses(
         allocatePorts(draft, interfaceOwner(before), spec.interfaces, before.status.interfaces),
         before.status.engine,

@@ -7,9 +7,10 @@ import {
   type VirtualMachineDisk,
   type VirtualMachineDiskStatus,
   type VirtualMachineSpec,
+  type VirtualMachineStatus,
 } from '@keelson/shared/model'
 import type { PoolLocation } from '../../../placement/index.ts'
-import { type Draft, MAXIMUM_WRITES, type StateView } from '../../../state/index.ts'
+import { type Draft, MAXIMUM_WRITES, rescueDisks, type StateView } from '../../../state/index.ts'
 import type { Stamp } from '../../common/command.ts'
 import {
   findVolume,
@@ -66,6 +67,9 @@ export function checkAttachable(
       refusePrecondition(
         `volume "${name}" is a cached image; create a volume from the image instead`,
       )
+    for (const user of state.nodeIndex.vmsOf(name))
+      if (state.virtualMachines.get(user)?.status.rescue?.volume === name)
+        refuseVolumeInUse(volume, `is the rescue disk of VM "${user}"`)
     if (disk.readOnly) continue
     const writer = [...state.nodeIndex.vmsOf(name)].sort().find((other) => {
       if (other === vm) return false
@@ -160,8 +164,11 @@ export function requireSpaceForDisk(draft: Draft, replicas: number): void {
 }
 
 /** Disks as their volumes are known; whether they are local follows from the volumes. */
-export function diskStatuses({ disks }: VirtualMachineSpec): VirtualMachineDiskStatus[] {
-  return disks.map((disk) => ({
+export function diskStatuses(
+  { disks }: VirtualMachineSpec,
+  status?: VirtualMachineStatus,
+): VirtualMachineDiskStatus[] {
+  return disks.concat(status ? rescueDisks(status) : []).map((disk) => ({
     name: disk.name,
     volume: volumeOf(disk),
     local: false,

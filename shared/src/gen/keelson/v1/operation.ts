@@ -67,6 +67,10 @@ export const OperationKind = {
   OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK: 30,
   /** OPERATION_KIND_VIRTUAL_MACHINE_CLONE - Copies the disks of a cloned VM. Cancelling removes the clone. */
   OPERATION_KIND_VIRTUAL_MACHINE_CLONE: 31,
+  /** OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL - Replaces a VM's boot disk. Cancelling leaves the VM with its old disk. */
+  OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL: 60,
+  /** OPERATION_KIND_VIRTUAL_MACHINE_RESCUE - Takes a VM into or out of rescue mode. Cancelling leaves the VM as it was. */
+  OPERATION_KIND_VIRTUAL_MACHINE_RESCUE: 61,
   /** OPERATION_KIND_VOLUME_EXPORT - Reads a volume for a download or a new image. Cancelling fails the download or image. */
   OPERATION_KIND_VOLUME_EXPORT: 32,
   /** OPERATION_KIND_DISK_WIPE - Erases a disk. Cannot be cancelled. */
@@ -99,6 +103,8 @@ export namespace OperationKind {
   export type OPERATION_KIND_BACKUP_RESTORE = typeof OperationKind.OPERATION_KIND_BACKUP_RESTORE;
   export type OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
   export type OPERATION_KIND_VIRTUAL_MACHINE_CLONE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
+  export type OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL;
+  export type OPERATION_KIND_VIRTUAL_MACHINE_RESCUE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_RESCUE;
   export type OPERATION_KIND_VOLUME_EXPORT = typeof OperationKind.OPERATION_KIND_VOLUME_EXPORT;
   export type OPERATION_KIND_DISK_WIPE = typeof OperationKind.OPERATION_KIND_DISK_WIPE;
   export type OPERATION_KIND_TENANT_DELETE = typeof OperationKind.OPERATION_KIND_TENANT_DELETE;
@@ -162,6 +168,12 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 31:
     case "OPERATION_KIND_VIRTUAL_MACHINE_CLONE":
       return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
+    case 60:
+    case "OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL":
+      return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL;
+    case 61:
+    case "OPERATION_KIND_VIRTUAL_MACHINE_RESCUE":
+      return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_RESCUE;
     case 32:
     case "OPERATION_KIND_VOLUME_EXPORT":
       return OperationKind.OPERATION_KIND_VOLUME_EXPORT;
@@ -219,6 +231,10 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE:
       return "OPERATION_KIND_VIRTUAL_MACHINE_CLONE";
+    case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL:
+      return "OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL";
+    case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_RESCUE:
+      return "OPERATION_KIND_VIRTUAL_MACHINE_RESCUE";
     case OperationKind.OPERATION_KIND_VOLUME_EXPORT:
       return "OPERATION_KIND_VOLUME_EXPORT";
     case OperationKind.OPERATION_KIND_DISK_WIPE:

@@ -633,7 +633,7 @@ export interface VirtualMachineStatus {
   targetReserved?:
     | HostReservation
     | undefined;
-  /** Its disks, in the order of the spec. */
+  /** Its disks, in the order of the spec, followed by the rescue disk if it has one. */
   disks: VirtualMachineDiskStatus[];
   /** Its interfaces, in the order of the spec. */
   interfaces: VirtualMachineInterfaceStatus[];
@@ -670,7 +670,31 @@ export interface VirtualMachineStatus {
     | string
     | undefined;
   /** QEMU machine type that a libvirt VM keeps across restarts and nodes, such as "pc-q35-7.2". */
-  machineType?: string | undefined;
+  machineType?:
+    | string
+    | undefined;
+  /** Set while the VM is in rescue mode. */
+  rescue?:
+    | VirtualMachineRescue
+    | undefined;
+  /** Number of completed reinstalls. */
+  reinstalls?: number | undefined;
+}
+
+/** The temporary system that a VM boots in rescue mode. */
+export interface VirtualMachineRescue {
+  /** Name of the image. */
+  image: string;
+  /** Name of the rescue disk's volume, which is deleted when the VM leaves rescue mode. */
+  volume: string;
+  /** cloud-init instance ID of the rescue system. */
+  instanceId: string;
+  /** cloud-init data of the rescue system. */
+  cloudInit:
+    | CloudInit
+    | undefined;
+  /** Whether the VM was stopped before, and so stays stopped afterward. */
+  wasStopped: boolean;
 }
 
 /** A rollback in progress. The VM is halted until it ends. */
@@ -1345,6 +1369,129 @@ export interface CloneVirtualMachineResponse {
   operation: string;
   /** Differences from the source. */
   notes: string[];
+}
+
+/** A VM to reinstall. */
+export interface ReinstallVirtualMachineRequest {
+  /** Name of the VM. */
+  name: string;
+  /** Name of the image. */
+  image: string;
+  /** Replaces spec.cloud_init.ssh_keys, unless it is empty. */
+  sshKeys: string[];
+  /** Replaces spec.cloud_init.user_data; unchanged if absent. */
+  userData?:
+    | string
+    | undefined;
+  /** Replaces spec.cloud_init.login_user. If absent, a catalog image sets its own. */
+  loginUser?:
+    | string
+    | undefined;
+  /** Keep the old volume. One that would not be deleted with the VM is always kept. */
+  keepVolume: boolean;
+  /**
+   * Idempotency key, such as a UUID. A retry with the same ID returns the first operation and
+   * changes nothing. Without one, repeating a completed reinstall erases the disk again.
+   */
+  requestId: string;
+  /** Seconds that the guest has to shut down before it is powered off; absent means 120. */
+  graceSeconds?:
+    | number
+    | undefined;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The VM being reinstalled. */
+export interface ReinstallVirtualMachineResponse {
+  /** The VM, still with its old disk. */
+  virtualMachine:
+    | VirtualMachine
+    | undefined;
+  /** Name of the operation to watch; empty after a dry run. */
+  operation: string;
+  /** The old volume, unless it is kept. Empty for a retry. */
+  deletedVolumes: string[];
+}
+
+/** A VM to boot from a rescue image. */
+export interface RescueVirtualMachineRequest {
+  /** Name of the VM. */
+  name: string;
+  /** Name of the image. */
+  image: string;
+  /** Public keys for the rescue system; empty for the VM's, or else its owner's saved keys. */
+  sshKeys: string[];
+  /** User data for the rescue system; absent for none. */
+  userData?:
+    | string
+    | undefined;
+  /** Account that "keelson vm ssh" logs in to; absent for that of the catalog image. */
+  loginUser?:
+    | string
+    | undefined;
+  /** Seconds that the guest has to shut down before it is powered off; absent means 120. */
+  graceSeconds?:
+    | number
+    | undefined;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The VM that enters rescue mode. */
+export interface RescueVirtualMachineResponse {
+  /** The VM. */
+  virtualMachine:
+    | VirtualMachine
+    | undefined;
+  /** Name of the operation to watch; empty if there is nothing to do, or after a dry run. */
+  operation: string;
+}
+
+/** A VM to boot from its own disks again. */
+export interface UnrescueVirtualMachineRequest {
+  /** Name of the VM. */
+  name: string;
+  /** Seconds that the guest has to shut down before it is powered off; absent means 120. */
+  graceSeconds?:
+    | number
+    | undefined;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The VM that leaves rescue mode. */
+export interface UnrescueVirtualMachineResponse {
+  /** The VM. */
+  virtualMachine:
+    | VirtualMachine
+    | undefined;
+  /** Name of the operation to watch; empty if there is nothing to do, or after a dry run. */
+  operation: string;
+}
+
+/** A new password for an account in a guest. */
+export interface ResetVirtualMachinePasswordRequest {
+  /** Name of the VM. */
+  name: string;
+  /** An existing account, such as "root". */
+  user: string;
+  /** 1 to 256 characters, without control characters. It is neither stored nor logged. */
+  password: string;
+  /** Validate the request without contacting the guest. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** No fields. */
+export interface ResetVirtualMachinePasswordResponse {
 }
 
 /** A change of a VM's deletion protection. */
@@ -2321,6 +2468,8 @@ function createBaseVirtualMachineStatus(): VirtualMachineStatus {
     rollback: undefined,
     sourceUid: undefined,
     machineType: undefined,
+    rescue: undefined,
+    reinstalls: undefined,
   };
 }
 
@@ -2379,6 +2528,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     }
     if (message.machineType !== undefined) {
       writer.uint32(122).string(message.machineType);
+    }
+    if (message.rescue !== undefined) {
+      VirtualMachineRescue.encode(message.rescue, writer.uint32(322).fork()).join();
+    }
+    if (message.reinstalls !== undefined) {
+      writer.uint32(328).uint32(message.reinstalls);
     }
     return writer;
   },
@@ -2540,6 +2695,22 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
             message.machineType = reader.string();
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.rescue = VirtualMachineRescue.decode(reader, reader.uint32());
+            continue;
+          }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.reinstalls = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2610,6 +2781,8 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
         : isSet(object.machine_type)
         ? globalThis.String(object.machine_type)
         : undefined,
+      rescue: isSet(object.rescue) ? VirtualMachineRescue.fromJSON(object.rescue) : undefined,
+      reinstalls: isSet(object.reinstalls) ? globalThis.Number(object.reinstalls) : undefined,
     };
   },
 
@@ -2669,6 +2842,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     if (message.machineType !== undefined) {
       obj.machineType = message.machineType;
     }
+    if (message.rescue !== undefined) {
+      obj.rescue = VirtualMachineRescue.toJSON(message.rescue);
+    }
+    if (message.reinstalls !== undefined) {
+      obj.reinstalls = Math.round(message.reinstalls);
+    }
     return obj;
   },
 
@@ -2705,6 +2884,157 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
       : undefined;
     message.sourceUid = object.sourceUid ?? undefined;
     message.machineType = object.machineType ?? undefined;
+    message.rescue = (object.rescue !== undefined && object.rescue !== null)
+      ? VirtualMachineRescue.fromPartial(object.rescue)
+      : undefined;
+    message.reinstalls = object.reinstalls ?? undefined;
+    return message;
+  },
+};
+
+function createBaseVirtualMachineRescue(): VirtualMachineRescue {
+  return { image: "", volume: "", instanceId: "", cloudInit: undefined, wasStopped: false };
+}
+
+export const VirtualMachineRescue: MessageFns<VirtualMachineRescue> = {
+  encode(message: VirtualMachineRescue, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.image !== "") {
+      writer.uint32(10).string(message.image);
+    }
+    if (message.volume !== "") {
+      writer.uint32(18).string(message.volume);
+    }
+    if (message.instanceId !== "") {
+      writer.uint32(26).string(message.instanceId);
+    }
+    if (message.cloudInit !== undefined) {
+      CloudInit.encode(message.cloudInit, writer.uint32(34).fork()).join();
+    }
+    if (message.wasStopped !== false) {
+      writer.uint32(40).bool(message.wasStopped);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VirtualMachineRescue {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVirtualMachineRescue();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.image = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.volume = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.instanceId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.cloudInit = CloudInit.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.wasStopped = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): VirtualMachineRescue {
+    return {
+      image: isSet(object.image) ? globalThis.String(object.image) : "",
+      volume: isSet(object.volume) ? globalThis.String(object.volume) : "",
+      instanceId: isSet(object.instanceId)
+        ? globalThis.String(object.instanceId)
+        : isSet(object.instance_id)
+        ? globalThis.String(object.instance_id)
+        : "",
+      cloudInit: isSet(object.cloudInit)
+        ? CloudInit.fromJSON(object.cloudInit)
+        : isSet(object.cloud_init)
+        ? CloudInit.fromJSON(object.cloud_init)
+        : undefined,
+      wasStopped: isSet(object.wasStopped)
+        ? globalThis.Boolean(object.wasStopped)
+        : isSet(object.was_stopped)
+        ? globalThis.Boolean(object.was_stopped)
+        : false,
+    };
+  },
+
+  toJSON(message: VirtualMachineRescue): unknown {
+    const obj: any = {};
+    if (message.image !== "") {
+      obj.image = message.image;
+    }
+    if (message.volume !== "") {
+      obj.volume = message.volume;
+    }
+    if (message.instanceId !== "") {
+      obj.instanceId = message.instanceId;
+    }
+    if (message.cloudInit !== undefined) {
+      obj.cloudInit = CloudInit.toJSON(message.cloudInit);
+    }
+    if (message.wasStopped !== false) {
+      obj.wasStopped = message.wasStopped;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<VirtualMachineRescue>, I>>(base?: I): VirtualMachineRescue {
+    return VirtualMachineRescue.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VirtualMachineRescue>, I>>(object: I): VirtualMachineRescue {
+    const message = createBaseVirtualMachineRescue();
+    message.image = object.image ?? "";
+    message.volume = object.volume ?? "";
+    message.instanceId = object.instanceId ?? "";
+    message.cloudInit = (object.cloudInit !== undefined && object.cloudInit !== null)
+      ? CloudInit.fromPartial(object.cloudInit)
+      : undefined;
+    message.wasStopped = object.wasStopped ?? false;
     return message;
   },
 };
@@ -9208,6 +9538,1107 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
   },
 };
 
+function createBaseReinstallVirtualMachineRequest(): ReinstallVirtualMachineRequest {
+  return {
+    name: "",
+    image: "",
+    sshKeys: [],
+    userData: undefined,
+    loginUser: undefined,
+    keepVolume: false,
+    requestId: "",
+    graceSeconds: undefined,
+    dryRun: false,
+    expectedUid: undefined,
+  };
+}
+
+export const ReinstallVirtualMachineRequest: MessageFns<ReinstallVirtualMachineRequest> = {
+  encode(message: ReinstallVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.image !== "") {
+      writer.uint32(18).string(message.image);
+    }
+    for (const v of message.sshKeys) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.userData !== undefined) {
+      writer.uint32(34).string(message.userData);
+    }
+    if (message.loginUser !== undefined) {
+      writer.uint32(42).string(message.loginUser);
+    }
+    if (message.keepVolume !== false) {
+      writer.uint32(48).bool(message.keepVolume);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(58).string(message.requestId);
+    }
+    if (message.graceSeconds !== undefined) {
+      writer.uint32(64).uint32(message.graceSeconds);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(72).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(82).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReinstallVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReinstallVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.image = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.sshKeys.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.userData = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.loginUser = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.keepVolume = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.graceSeconds = reader.uint32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReinstallVirtualMachineRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      image: isSet(object.image) ? globalThis.String(object.image) : "",
+      sshKeys: globalThis.Array.isArray(object?.sshKeys)
+        ? object.sshKeys.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.ssh_keys)
+        ? object.ssh_keys.map((e: any) => globalThis.String(e))
+        : [],
+      userData: isSet(object.userData)
+        ? globalThis.String(object.userData)
+        : isSet(object.user_data)
+        ? globalThis.String(object.user_data)
+        : undefined,
+      loginUser: isSet(object.loginUser)
+        ? globalThis.String(object.loginUser)
+        : isSet(object.login_user)
+        ? globalThis.String(object.login_user)
+        : undefined,
+      keepVolume: isSet(object.keepVolume)
+        ? globalThis.Boolean(object.keepVolume)
+        : isSet(object.keep_volume)
+        ? globalThis.Boolean(object.keep_volume)
+        : false,
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : "",
+      graceSeconds: isSet(object.graceSeconds)
+        ? globalThis.Number(object.graceSeconds)
+        : isSet(object.grace_seconds)
+        ? globalThis.Number(object.grace_seconds)
+        : undefined,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: ReinstallVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.image !== "") {
+      obj.image = message.image;
+    }
+    if (message.sshKeys?.length) {
+      obj.sshKeys = message.sshKeys;
+    }
+    if (message.userData !== undefined) {
+      obj.userData = message.userData;
+    }
+    if (message.loginUser !== undefined) {
+      obj.loginUser = message.loginUser;
+    }
+    if (message.keepVolume !== false) {
+      obj.keepVolume = message.keepVolume;
+    }
+    if (message.requestId !== "") {
+      obj.requestId = message.requestId;
+    }
+    if (message.graceSeconds !== undefined) {
+      obj.graceSeconds = Math.round(message.graceSeconds);
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReinstallVirtualMachineRequest>, I>>(base?: I): ReinstallVirtualMachineRequest {
+    return ReinstallVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReinstallVirtualMachineRequest>, I>>(
+    object: I,
+  ): ReinstallVirtualMachineRequest {
+    const message = createBaseReinstallVirtualMachineRequest();
+    message.name = object.name ?? "";
+    message.image = object.image ?? "";
+    message.sshKeys = object.sshKeys?.map((e) => e) || [];
+    message.userData = object.userData ?? undefined;
+    message.loginUser = object.loginUser ?? undefined;
+    message.keepVolume = object.keepVolume ?? false;
+    message.requestId = object.requestId ?? "";
+    message.graceSeconds = object.graceSeconds ?? undefined;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseReinstallVirtualMachineResponse(): ReinstallVirtualMachineResponse {
+  return { virtualMachine: undefined, operation: "", deletedVolumes: [] };
+}
+
+export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachineResponse> = {
+  encode(message: ReinstallVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    for (const v of message.deletedVolumes) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReinstallVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReinstallVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deletedVolumes.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReinstallVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      deletedVolumes: globalThis.Array.isArray(object?.deletedVolumes)
+        ? object.deletedVolumes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.deleted_volumes)
+        ? object.deleted_volumes.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: ReinstallVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.deletedVolumes?.length) {
+      obj.deletedVolumes = message.deletedVolumes;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReinstallVirtualMachineResponse>, I>>(base?: I): ReinstallVirtualMachineResponse {
+    return ReinstallVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReinstallVirtualMachineResponse>, I>>(
+    object: I,
+  ): ReinstallVirtualMachineResponse {
+    const message = createBaseReinstallVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    message.operation = object.operation ?? "";
+    message.deletedVolumes = object.deletedVolumes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseRescueVirtualMachineRequest(): RescueVirtualMachineRequest {
+  return {
+    name: "",
+    image: "",
+    sshKeys: [],
+    userData: undefined,
+    loginUser: undefined,
+    graceSeconds: undefined,
+    dryRun: false,
+    expectedUid: undefined,
+  };
+}
+
+export const RescueVirtualMachineRequest: MessageFns<RescueVirtualMachineRequest> = {
+  encode(message: RescueVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.image !== "") {
+      writer.uint32(18).string(message.image);
+    }
+    for (const v of message.sshKeys) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.userData !== undefined) {
+      writer.uint32(34).string(message.userData);
+    }
+    if (message.loginUser !== undefined) {
+      writer.uint32(42).string(message.loginUser);
+    }
+    if (message.graceSeconds !== undefined) {
+      writer.uint32(48).uint32(message.graceSeconds);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(56).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(66).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RescueVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRescueVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.image = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.sshKeys.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.userData = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.loginUser = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.graceSeconds = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RescueVirtualMachineRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      image: isSet(object.image) ? globalThis.String(object.image) : "",
+      sshKeys: globalThis.Array.isArray(object?.sshKeys)
+        ? object.sshKeys.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.ssh_keys)
+        ? object.ssh_keys.map((e: any) => globalThis.String(e))
+        : [],
+      userData: isSet(object.userData)
+        ? globalThis.String(object.userData)
+        : isSet(object.user_data)
+        ? globalThis.String(object.user_data)
+        : undefined,
+      loginUser: isSet(object.loginUser)
+        ? globalThis.String(object.loginUser)
+        : isSet(object.login_user)
+        ? globalThis.String(object.login_user)
+        : undefined,
+      graceSeconds: isSet(object.graceSeconds)
+        ? globalThis.Number(object.graceSeconds)
+        : isSet(object.grace_seconds)
+        ? globalThis.Number(object.grace_seconds)
+        : undefined,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: RescueVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.image !== "") {
+      obj.image = message.image;
+    }
+    if (message.sshKeys?.length) {
+      obj.sshKeys = message.sshKeys;
+    }
+    if (message.userData !== undefined) {
+      obj.userData = message.userData;
+    }
+    if (message.loginUser !== undefined) {
+      obj.loginUser = message.loginUser;
+    }
+    if (message.graceSeconds !== undefined) {
+      obj.graceSeconds = Math.round(message.graceSeconds);
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RescueVirtualMachineRequest>, I>>(base?: I): RescueVirtualMachineRequest {
+    return RescueVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RescueVirtualMachineRequest>, I>>(object: I): RescueVirtualMachineRequest {
+    const message = createBaseRescueVirtualMachineRequest();
+    message.name = object.name ?? "";
+    message.image = object.image ?? "";
+    message.sshKeys = object.sshKeys?.map((e) => e) || [];
+    message.userData = object.userData ?? undefined;
+    message.loginUser = object.loginUser ?? undefined;
+    message.graceSeconds = object.graceSeconds ?? undefined;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRescueVirtualMachineResponse(): RescueVirtualMachineResponse {
+  return { virtualMachine: undefined, operation: "" };
+}
+
+export const RescueVirtualMachineResponse: MessageFns<RescueVirtualMachineResponse> = {
+  encode(message: RescueVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RescueVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRescueVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RescueVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+    };
+  },
+
+  toJSON(message: RescueVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RescueVirtualMachineResponse>, I>>(base?: I): RescueVirtualMachineResponse {
+    return RescueVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RescueVirtualMachineResponse>, I>>(object: I): RescueVirtualMachineResponse {
+    const message = createBaseRescueVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    message.operation = object.operation ?? "";
+    return message;
+  },
+};
+
+function createBaseUnrescueVirtualMachineRequest(): UnrescueVirtualMachineRequest {
+  return { name: "", graceSeconds: undefined, dryRun: false, expectedUid: undefined };
+}
+
+export const UnrescueVirtualMachineRequest: MessageFns<UnrescueVirtualMachineRequest> = {
+  encode(message: UnrescueVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.graceSeconds !== undefined) {
+      writer.uint32(16).uint32(message.graceSeconds);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnrescueVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnrescueVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.graceSeconds = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UnrescueVirtualMachineRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      graceSeconds: isSet(object.graceSeconds)
+        ? globalThis.Number(object.graceSeconds)
+        : isSet(object.grace_seconds)
+        ? globalThis.Number(object.grace_seconds)
+        : undefined,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: UnrescueVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.graceSeconds !== undefined) {
+      obj.graceSeconds = Math.round(message.graceSeconds);
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UnrescueVirtualMachineRequest>, I>>(base?: I): UnrescueVirtualMachineRequest {
+    return UnrescueVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnrescueVirtualMachineRequest>, I>>(
+    object: I,
+  ): UnrescueVirtualMachineRequest {
+    const message = createBaseUnrescueVirtualMachineRequest();
+    message.name = object.name ?? "";
+    message.graceSeconds = object.graceSeconds ?? undefined;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseUnrescueVirtualMachineResponse(): UnrescueVirtualMachineResponse {
+  return { virtualMachine: undefined, operation: "" };
+}
+
+export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineResponse> = {
+  encode(message: UnrescueVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnrescueVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnrescueVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UnrescueVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+    };
+  },
+
+  toJSON(message: UnrescueVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UnrescueVirtualMachineResponse>, I>>(base?: I): UnrescueVirtualMachineResponse {
+    return UnrescueVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnrescueVirtualMachineResponse>, I>>(
+    object: I,
+  ): UnrescueVirtualMachineResponse {
+    const message = createBaseUnrescueVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    message.operation = object.operation ?? "";
+    return message;
+  },
+};
+
+function createBaseResetVirtualMachinePasswordRequest(): ResetVirtualMachinePasswordRequest {
+  return { name: "", user: "", password: "", dryRun: false, expectedUid: undefined };
+}
+
+export const ResetVirtualMachinePasswordRequest: MessageFns<ResetVirtualMachinePasswordRequest> = {
+  encode(message: ResetVirtualMachinePasswordRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.user !== "") {
+      writer.uint32(18).string(message.user);
+    }
+    if (message.password !== "") {
+      writer.uint32(26).string(message.password);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResetVirtualMachinePasswordRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResetVirtualMachinePasswordRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.password = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ResetVirtualMachinePasswordRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      user: isSet(object.user) ? globalThis.String(object.user) : "",
+      password: isSet(object.password) ? globalThis.String(object.password) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: ResetVirtualMachinePasswordRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.user !== "") {
+      obj.user = message.user;
+    }
+    if (message.password !== "") {
+      obj.password = message.password;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ResetVirtualMachinePasswordRequest>, I>>(
+    base?: I,
+  ): ResetVirtualMachinePasswordRequest {
+    return ResetVirtualMachinePasswordRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ResetVirtualMachinePasswordRequest>, I>>(
+    object: I,
+  ): ResetVirtualMachinePasswordRequest {
+    const message = createBaseResetVirtualMachinePasswordRequest();
+    message.name = object.name ?? "";
+    message.user = object.user ?? "";
+    message.password = object.password ?? "";
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseResetVirtualMachinePasswordResponse(): ResetVirtualMachinePasswordResponse {
+  return {};
+}
+
+export const ResetVirtualMachinePasswordResponse: MessageFns<ResetVirtualMachinePasswordResponse> = {
+  encode(_: ResetVirtualMachinePasswordResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResetVirtualMachinePasswordResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResetVirtualMachinePasswordResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ResetVirtualMachinePasswordResponse {
+    return {};
+  },
+
+  toJSON(_: ResetVirtualMachinePasswordResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ResetVirtualMachinePasswordResponse>, I>>(
+    base?: I,
+  ): ResetVirtualMachinePasswordResponse {
+    return ResetVirtualMachinePasswordResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ResetVirtualMachinePasswordResponse>, I>>(
+    _: I,
+  ): ResetVirtualMachinePasswordResponse {
+    const message = createBaseResetVirtualMachinePasswordResponse();
+    return message;
+  },
+};
+
 function createBaseProtectVirtualMachineRequest(): ProtectVirtualMachineRequest {
   return { name: "", enabled: false, dryRun: false, expectedUid: undefined, expectedGeneration: undefined };
 }
@@ -9639,6 +11070,70 @@ export const VirtualMachineServiceService = {
       Buffer.from(RecordImportProgressResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RecordImportProgressResponse => RecordImportProgressResponse.decode(value),
   },
+  /**
+   * Replaces the first writable disk of a libvirt VM with a new volume from an image, and restarts
+   * the VM if it is running. It keeps its UID, addresses and other disks. FAILED_PRECONDITION if
+   * snapshots or deletion protection prevent deleting the old volume; RESOURCE_EXHAUSTED if the new
+   * one does not fit.
+   */
+  reinstallVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/ReinstallVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReinstallVirtualMachineRequest): Buffer =>
+      Buffer.from(ReinstallVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReinstallVirtualMachineRequest => ReinstallVirtualMachineRequest.decode(value),
+    responseSerialize: (value: ReinstallVirtualMachineResponse): Buffer =>
+      Buffer.from(ReinstallVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReinstallVirtualMachineResponse =>
+      ReinstallVirtualMachineResponse.decode(value),
+  },
+  /**
+   * Boots a libvirt VM from a temporary disk with an image, with its own disks attached; idempotent
+   * for the same parameters. FAILED_PRECONDITION if the VM was installed from that image, or has
+   * another rescue system.
+   */
+  rescueVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/RescueVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RescueVirtualMachineRequest): Buffer =>
+      Buffer.from(RescueVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RescueVirtualMachineRequest => RescueVirtualMachineRequest.decode(value),
+    responseSerialize: (value: RescueVirtualMachineResponse): Buffer =>
+      Buffer.from(RescueVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RescueVirtualMachineResponse => RescueVirtualMachineResponse.decode(value),
+  },
+  /** Ends rescue mode and deletes the rescue disk. Does nothing if the VM is not in rescue mode. */
+  unrescueVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/UnrescueVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UnrescueVirtualMachineRequest): Buffer =>
+      Buffer.from(UnrescueVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UnrescueVirtualMachineRequest => UnrescueVirtualMachineRequest.decode(value),
+    responseSerialize: (value: UnrescueVirtualMachineResponse): Buffer =>
+      Buffer.from(UnrescueVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UnrescueVirtualMachineResponse =>
+      UnrescueVirtualMachineResponse.decode(value),
+  },
+  /**
+   * Sets the password of an account in a running libvirt VM through the QEMU guest agent.
+   * FAILED_PRECONDITION if the guest agent is not running or refuses.
+   */
+  resetVirtualMachinePassword: {
+    path: "/keelson.v1.VirtualMachineService/ResetVirtualMachinePassword" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ResetVirtualMachinePasswordRequest): Buffer =>
+      Buffer.from(ResetVirtualMachinePasswordRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ResetVirtualMachinePasswordRequest =>
+      ResetVirtualMachinePasswordRequest.decode(value),
+    responseSerialize: (value: ResetVirtualMachinePasswordResponse): Buffer =>
+      Buffer.from(ResetVirtualMachinePasswordResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ResetVirtualMachinePasswordResponse =>
+      ResetVirtualMachinePasswordResponse.decode(value),
+  },
   /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
   protectVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/ProtectVirtualMachine" as const,
@@ -9778,6 +11273,26 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
    * FAILED_PRECONDITION if complete is set before all disks are copied.
    */
   recordImportProgress: handleUnaryCall<RecordImportProgressRequest, RecordImportProgressResponse>;
+  /**
+   * Replaces the first writable disk of a libvirt VM with a new volume from an image, and restarts
+   * the VM if it is running. It keeps its UID, addresses and other disks. FAILED_PRECONDITION if
+   * snapshots or deletion protection prevent deleting the old volume; RESOURCE_EXHAUSTED if the new
+   * one does not fit.
+   */
+  reinstallVirtualMachine: handleUnaryCall<ReinstallVirtualMachineRequest, ReinstallVirtualMachineResponse>;
+  /**
+   * Boots a libvirt VM from a temporary disk with an image, with its own disks attached; idempotent
+   * for the same parameters. FAILED_PRECONDITION if the VM was installed from that image, or has
+   * another rescue system.
+   */
+  rescueVirtualMachine: handleUnaryCall<RescueVirtualMachineRequest, RescueVirtualMachineResponse>;
+  /** Ends rescue mode and deletes the rescue disk. Does nothing if the VM is not in rescue mode. */
+  unrescueVirtualMachine: handleUnaryCall<UnrescueVirtualMachineRequest, UnrescueVirtualMachineResponse>;
+  /**
+   * Sets the password of an account in a running libvirt VM through the QEMU guest agent.
+   * FAILED_PRECONDITION if the guest agent is not running or refuses.
+   */
+  resetVirtualMachinePassword: handleUnaryCall<ResetVirtualMachinePasswordRequest, ResetVirtualMachinePasswordResponse>;
   /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
   protectVirtualMachine: handleUnaryCall<ProtectVirtualMachineRequest, ProtectVirtualMachineResponse>;
   /** Reports a VM's status; called by its engine. */
@@ -10042,6 +11557,82 @@ export interface VirtualMachineServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RecordImportProgressResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Replaces the first writable disk of a libvirt VM with a new volume from an image, and restarts
+   * the VM if it is running. It keeps its UID, addresses and other disks. FAILED_PRECONDITION if
+   * snapshots or deletion protection prevent deleting the old volume; RESOURCE_EXHAUSTED if the new
+   * one does not fit.
+   */
+  reinstallVirtualMachine(
+    request: ReinstallVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: ReinstallVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  reinstallVirtualMachine(
+    request: ReinstallVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReinstallVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  reinstallVirtualMachine(
+    request: ReinstallVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReinstallVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Boots a libvirt VM from a temporary disk with an image, with its own disks attached; idempotent
+   * for the same parameters. FAILED_PRECONDITION if the VM was installed from that image, or has
+   * another rescue system.
+   */
+  rescueVirtualMachine(
+    request: RescueVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: RescueVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  rescueVirtualMachine(
+    request: RescueVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RescueVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  rescueVirtualMachine(
+    request: RescueVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RescueVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /** Ends rescue mode and deletes the rescue disk. Does nothing if the VM is not in rescue mode. */
+  unrescueVirtualMachine(
+    request: UnrescueVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: UnrescueVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  unrescueVirtualMachine(
+    request: UnrescueVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UnrescueVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  unrescueVirtualMachine(
+    request: UnrescueVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UnrescueVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Sets the password of an account in a running libvirt VM through the QEMU guest agent.
+   * FAILED_PRECONDITION if the guest agent is not running or refuses.
+   */
+  resetVirtualMachinePassword(
+    request: ResetVirtualMachinePasswordRequest,
+    callback: (error: ServiceError | null, response: ResetVirtualMachinePasswordResponse) => void,
+  ): ClientUnaryCall;
+  resetVirtualMachinePassword(
+    request: ResetVirtualMachinePasswordRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ResetVirtualMachinePasswordResponse) => void,
+  ): ClientUnaryCall;
+  resetVirtualMachinePassword(
+    request: ResetVirtualMachinePasswordRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ResetVirtualMachinePasswordResponse) => void,
   ): ClientUnaryCall;
   /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
   protectVirtualMachine(

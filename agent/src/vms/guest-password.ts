@@ -1,0 +1,47 @@
+/** Sets the password of an account in a guest through the QEMU guest agent. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { GuestPasswordQuestion } from '@keelson/shared/model'
+import type { Virsh } from './libvirt/index.ts'
+
+/** Throws an error whose message can be shown to the VM's owner. */
+export type SetGuestPassword = (request: Omit<GuestPasswordQuestion, 'id'>) => Promise<void>
+
+const TIMEOUT_MS = 20_000
+const MAX_MESSAGE_LENGTH = 200
+
+/** virsh reads the command from a pipe, so the password is in no process's arguments. */
+export function createGuestPasswordSetter(openVirsh: () => Virsh): SetGuestPassword {
+  const busy = new Set<string>()
+  return async ({ password, user, vmUid }) => {
+    if (busy.has(vmUid)) throw new KeelsonError('ABORTED', 'another password reset is in progress')
+    busy.add(vmUid)
+    // A pooled virsh would keep the password in its command history.
+    const virsh = openVirsh()
+    try {
+      const command = ['set-user-password', vmUid, '--user', user, '--password', password]
+      await virsh.run([command], TIMEOUT_MS)
+    } catch (error) {
+      throw new KeelsonError('FAILED_PRECONDITION', explain(KeelsonError.from(error), password))
+    } finally {
+      virsh.close()
+      busy.delete(vmUid)
+    }
+  }
+}
+
+function explain({ code, message }: KeelsonError, password: string): string {
+  if (code === 'DEADLINE_EXCEEDED')
+    return `the guest agent did not answer within ${TIMEOUT_MS / 1_000} s; the password may have changed`
+  if (code === 'NOT_FOUND' || /domain is not running/.test(message))
+    return 'the VM is not running on its node'
+  if (/guest agent is not (responding|configured)/i.test(message))
+    return 'the guest agent is not running: install and start qemu-guest-agent in the VM'
+  // The guest chooses a part of this text.
+  const cause = message
+    .replace(/^.*'guest-set-user-password': /, '')
+    .replaceAll(password, '[redacted]')
+    .replace(/\p{Cc}/gu, ' ')
+    .slice(0, MAX_MESSAGE_LENGTH)
+  if (!message.includes('guest-set-user-password')) return `cannot set the password: ${cause}`
+  return `the guest agent refused (${cause}); check that the account exists, and that SELinux allows the change`
+}

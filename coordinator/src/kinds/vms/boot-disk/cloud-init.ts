@@ -1,0 +1,74 @@
+/** Chooses the cloud-init data of a reinstalled system or a rescue system. */
+import { findCatalogImage } from '@keelson/shared/image-catalog'
+import { type CloudInit, formatSize, type Image, type VirtualMachine } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { refuseInvalid } from '../../common/refuse.ts'
+import {
+  checkCloudInit,
+  checkCloudInitContent,
+  requireSeedFits,
+  seedBytes,
+} from '../cloud-init/index.ts'
+import { vmDefaultsOf } from '../defaults/index.ts'
+
+/** The values that a request overrides. */
+export interface CloudInitRequest {
+  readonly sshKeys: readonly string[]
+  readonly userData?: string | undefined
+  readonly loginUser?: string | undefined
+}
+
+/** The limit for all seeds of a node counts the VMs' own data, so rescue data must stay small. */
+const RESCUE_SEED_BYTES = 4096
+
+/** The data after a reinstall; undefined if neither the request nor the image changes it. */
+export function reinstallCloudInit(
+  state: StateView,
+  vm: VirtualMachine,
+  image: Image,
+  request: CloudInitRequest,
+): CloudInit | undefined {
+  const { spec, status } = vm
+  const { loginUser, sshKeys, userData } = request
+  if (sshKeys.length === 0 && userData === undefined && !loginUser && !image.spec.catalog)
+    return undefined
+  const base = spec.cloudInit ?? { sshKeys: savedKeys(state, vm), userData: '' }
+  const cloudInit = overridden(base, image, request)
+  requireSeedFits(state, status.node, { ...vm, spec: { ...spec, cloudInit } })
+  return cloudInit
+}
+
+/** The data of a rescue system. The VM's user data could format its disks, so it is left out. */
+export function rescueCloudInit(
+  state: StateView,
+  vm: VirtualMachine,
+  image: Image,
+  request: CloudInitRequest,
+): CloudInit {
+  const own = vm.spec.cloudInit?.sshKeys ?? []
+  const sshKeys = own.length > 0 ? own : savedKeys(state, vm)
+  const cloudInit = overridden({ sshKeys, userData: '' }, image, request)
+  const limitBytes = Math.max(RESCUE_SEED_BYTES, seedBytes(vm.spec))
+  if (seedBytes({ ...vm.spec, cloudInit }) > limitBytes)
+    refuseInvalid(
+      `the SSH keys and user data of the rescue system exceed ${formatSize(limitBytes)}; name fewer keys, or shorten the user data`,
+    )
+  return cloudInit
+}
+
+function savedKeys(state: StateView, { meta }: VirtualMachine): readonly string[] {
+  return vmDefaultsOf(state, meta.tenant ?? '').sshKeys
+}
+
+function overridden(base: CloudInit, image: Image, request: CloudInitRequest): CloudInit {
+  const loginUser =
+    request.loginUser || findCatalogImage(image.spec.catalog)?.loginUser || base.loginUser
+  const cloudInit: CloudInit = {
+    sshKeys: request.sshKeys.length > 0 ? request.sshKeys.map((key) => key.trim()) : base.sshKeys,
+    userData: request.userData ?? base.userData,
+    ...(loginUser && { loginUser }),
+  }
+  checkCloudInit(cloudInit, 'cloud_init')
+  checkCloudInitContent(cloudInit, base)
+  return cloudInit
+}

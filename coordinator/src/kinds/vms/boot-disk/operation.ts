@@ -1,0 +1,204 @@
+/**
+ * The state machine of a reinstall, and of entering or leaving rescue mode.
+ *
+ *   Preparing   the image is written to a new volume, while the VM runs and can fail over
+ *   Stopping    the VM is halted, and its node releases the domain and the disks
+ *
+ * One transaction then switches the disks, deletes the volume that is left over and starts the VM.
+ * Until then, a failure or cancellation leaves the VM's disks as they were.
+ */
+import { type Operation, subjectName } from '@keelson/shared/model'
+import {
+  type NodeLoss,
+  type OperationType,
+  type Reaction,
+  recordProgress,
+  type StepResult,
+  type Wait,
+  waitsOfChild,
+} from '../../../operations/index.ts'
+import {
+  type BootChange,
+  createDraft,
+  type Draft,
+  type PowerState,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { refusalOf } from '../../common/refuse.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { nodeUsingVolume } from '../../storage/snapshot/rollback.ts'
+import { isAssigned } from '../../storage/volume/deferred-detach.ts'
+import { HALTED, powerStateOf, setPowerState, withoutBootChange } from './power.ts'
+import { switchDisks } from './switch.ts'
+import { discardVolume, findByIdentity } from './volumes.ts'
+
+type BootOperation = OperationType<VmRecord, 'Preparing' | 'Stopping'>
+
+/** How long a node may take, on top of a requested grace period. */
+const NODE_TIMEOUT_MS = 600_000
+
+const DESCRIPTIONS: Readonly<Record<BootChange['goal']['type'], string>> = {
+  Reinstall: 'it is being reinstalled',
+  Rescue: 'it is entering rescue mode',
+  Unrescue: 'it is leaving rescue mode',
+}
+
+/** Reinstalls a VM. */
+export const vmReinstall: BootOperation = {
+  kind: 'VirtualMachineReinstall',
+  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
+  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
+  stageOf: ({ bootChange }) => (bootChange?.halted ? 'Stopping' : 'Preparing'),
+  stages: {
+    Preparing: { Failed: failWhilePreparing, Stopping: halt, Cancelled: cancel },
+    Stopping: { Failed: failWhileStopping, Succeeded: finish, Cancelled: cancel },
+  },
+  claims({ bootChange, meta }) {
+    if (!bootChange) return []
+    const activity = bootChange.halted ? 'switching-boot-disk' : 'preparing-boot-disk'
+    const description = DESCRIPTIONS[bootChange.goal.type]
+    return [{ subject: `vm/${meta.name}`, activity, description }]
+  },
+  waitingFor,
+  onNodeLost: { Preparing: giveUp, Stopping: giveUp },
+  nodeTimeoutMs: () => NODE_TIMEOUT_MS,
+  blocksWorkload: true,
+}
+
+/** Enters or leaves rescue mode. */
+export const vmRescue: BootOperation = { ...vmReinstall, kind: 'VirtualMachineRescue' }
+
+function waitingFor(state: StateView, { bootChange, meta, status }: VmRecord): readonly Wait[] {
+  const { lastNode = '', node } = status
+  if (!bootChange) return []
+  if (bootChange.halted) {
+    const reason = 'the VM to stop and release its disks'
+    return [{ reason, node: node || lastNode, expectedMs: graceMs(bootChange) }]
+  }
+  return [
+    ...waitsOfChild(imageCopyOf(state, bootChange)),
+    ...waitsOfChild(state.runningOperation('VirtualMachineMove', `vm/${meta.name}`)),
+    ...(node === '' || isOnline(state, node) ? [] : [{ reason: "the VM's node", node }]),
+  ]
+}
+
+function graceMs({ graceSeconds = 0 }: BootChange): number {
+  return graceSeconds * 1_000
+}
+
+function imageCopyOf(state: StateView, { goal }: BootChange): Operation | undefined {
+  if (goal.type === 'Unrescue') return undefined
+  return state.runningOperation('VolumeClone', `volume/${goal.volume.name}`)
+}
+
+/** Why the new volume cannot become the boot disk any more. */
+function findObstacle(state: StateView, { bootChange, meta }: VmRecord): string | undefined {
+  const { goal } = bootChange!
+  if (meta.kubernetes) return 'Kubernetes has taken the VM over'
+  if (goal.type === 'Unrescue') return undefined
+  const { name } = goal.volume
+  const volume = findByIdentity(state, goal.volume)
+  if (!volume) return `volume ${name} was deleted`
+  if (state.nodeIndex.vmsOf(name).size > 0 || volume.status.attachments?.length)
+    return `volume ${name} has been attached elsewhere`
+  const isUsable = dataReplicas(volume).some(
+    ({ node, phase }) => phase === 'Ready' && isOnline(state, node),
+  )
+  if (!isUsable && !imageCopyOf(state, bootChange!)) return `volume ${name} has no usable replica`
+  if (goal.type === 'Rescue') return undefined
+  const { oldVolume } = goal
+  const isAttached =
+    findByIdentity(state, oldVolume) && state.nodeIndex.vmsOf(oldVolume.name).has(meta.name)
+  return isAttached ? undefined : `volume ${oldVolume.name} was detached from the VM`
+}
+
+function failWhilePreparing(
+  draft: Draft,
+  vm: VmRecord,
+  operation: Operation,
+): StepResult<VmRecord> {
+  const { stamp, state } = draft
+  const problem =
+    findObstacle(state, vm) ?? refusalOf(() => halt(createDraft(state, stamp), vm, operation))
+  return problem === undefined ? undefined : undo(draft, vm, problem)
+}
+
+function halt(draft: Draft, vm: VmRecord, operation: Operation): StepResult<VmRecord> {
+  if (waitingFor(draft.state, vm).length > 0) return undefined
+  const { name } = vm.meta
+  const change = vm.bootChange!
+  draft.put('virtualMachine', name, withoutBootChange(vm))
+  const stopping = setPowerState(draft, name, HALTED, change.graceSeconds)
+  const halted = { at: draft.stamp.now, before: powerStateOf(vm) }
+  recordProgress(draft, operation.meta.name, { message: 'stopping the VM', progressPercent: 70 })
+  return [{ ...stopping, bootChange: { ...change, halted } }]
+}
+
+/** Whether the node has removed the domain, and has closed the volume that the VM gives up. */
+function isReleased(state: StateView, { bootChange, meta, status }: VmRecord): boolean {
+  const { lastNode = '', node, rescue } = status
+  if (node !== '' || isAssigned(state, meta.name, lastNode)) return false
+  const { goal } = bootChange!
+  const leaving = goal.type === 'Reinstall' ? goal.oldVolume.name : rescue?.volume
+  const volume = leaving === undefined ? undefined : state.volumes.get(leaving)
+  if (!volume || state.nodeIndex.vmsOf(volume.meta.name).size > 1) return true
+  return nodeUsingVolume(state, volume) === undefined
+}
+
+function failWhileStopping(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  const { stamp, state } = draft
+  const obstacle = findObstacle(state, vm)
+  if (obstacle) return undo(draft, vm, obstacle)
+  if (!isReleased(state, vm)) {
+    const change = vm.bootChange!
+    const isLate = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
+    return isLate ? undo(draft, vm, "the VM's disks are still in use") : undefined
+  }
+  // Leaving rescue mode must always be possible.
+  if (vm.bootChange!.goal.type === 'Unrescue') return undefined
+  const trial = createDraft(state, stamp)
+  const refusal = refusalOf(() => setPowerState(trial, vm.meta.name, switchDisks(trial, vm).power))
+  if (refusal === undefined) return undefined
+  return undo(draft, vm, `the VM could not start with the new disk: ${refusal}`)
+}
+
+function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  if (!isReleased(draft.state, vm)) return undefined
+  const { message, power } = switchDisks(draft, vm)
+  return resume(draft, vm.meta.name, power, message)
+}
+
+function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  return undo(draft, vm, 'cancelled')
+}
+
+function giveUp(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
+  // Deleting the node releases the VM and its disks.
+  if (loss.cause === 'deleted') return { action: 'wait' }
+  const [record, message] = undo(draft, vm, loss.message)
+  return { action: 'fail', record, message }
+}
+
+function undo(draft: Draft, vm: VmRecord, problem: string): readonly [VmRecord, string] {
+  const { goal, halted } = vm.bootChange!
+  const unchanged = withoutBootChange(vm)
+  draft.put('virtualMachine', vm.meta.name, unchanged)
+  if (goal.type !== 'Unrescue' && findByIdentity(draft.state, goal.volume))
+    discardVolume(draft, goal.volume.name)
+  const message = `${problem}; no disk was changed`
+  return halted ? resume(draft, vm.meta.name, halted.before, message) : [unchanged, message]
+}
+
+/** The VM stays halted if capacity or quota has run out meanwhile. */
+function resume(
+  draft: Draft,
+  name: string,
+  power: PowerState,
+  message: string,
+): readonly [VmRecord, string] {
+  const refusal = refusalOf(() => setPowerState(draft, name, power))
+  const vm = draft.get('virtualMachine', name)!
+  return [vm, refusal === undefined ? message : `${message}, but the VM cannot start: ${refusal}`]
+}

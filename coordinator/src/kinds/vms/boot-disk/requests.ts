@@ -1,0 +1,219 @@
+/** Validates the requests to reinstall, rescue and unrescue a VM, and starts their operations. */
+import {
+  type Image,
+  sameData,
+  type VirtualMachine,
+  type VirtualMachineDisk,
+  type Volume,
+} from '@keelson/shared/model'
+import { requireNoConflict, startOperation } from '../../../operations/index.ts'
+import {
+  type BootChange,
+  createDraft,
+  type Draft,
+  engineOf,
+  type Reinstall,
+  type Rescue,
+  type StateView,
+  type VmRecord,
+  type VolumeIdentity,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
+import { findVm, findVolume, refuseStillDeleting } from '../../common/lookup.ts'
+import { refuseProtected } from '../../common/protection.ts'
+import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
+import { labelRequest, operationOfRequest, SUBJECT_LABEL } from '../../common/request-id.ts'
+import { refuseField } from '../../common/rules.ts'
+import { requireImage } from '../../storage/image-copy/index.ts'
+import { blockingSnapshots } from '../../storage/replica/busy.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { LIBVIRT } from '../vm/libvirt.ts'
+import { refuseVm } from '../vm/place.ts'
+import { reinstallCloudInit, rescueCloudInit } from './cloud-init.ts'
+import { HALTED, powerStateOf, setPowerState, started } from './power.ts'
+import { createBootVolume, createRescueVolume, requireQuota } from './volumes.ts'
+
+const IMAGE_LABEL = 'keelson.io/image-uid'
+const KEEP_HINT = 'or keep the old boot disk with --keep-volume'
+
+/** Starts a reinstall. The outcome's volumes are those that it will delete. */
+export function decideReinstall(
+  state: StateView,
+  command: CommandOf<'ReinstallVirtualMachine'>,
+): Decision {
+  const { graceSeconds, keepVolume, name, requestId, stamp } = command
+  const vm = findVm(state, name)
+  const draft = createDraft(state, stamp)
+  const retried = retriedReinstall(state, command)
+  if (retried) return draft.decision({ name, operation: retried })
+  requireChangeable(draft, vm, 'cannot be reinstalled', graceSeconds)
+  refuseInRescue(vm)
+  const image = findImage(state, command.image)
+  const disk = bootDiskOf(vm)
+  const old = findVolume(state, volumeOf(disk))
+  const keepsOldVolume = keepVolume || disk.source.type === 'Volume' || disk.source.newVolume.keep
+  if (!keepsOldVolume) requireDeletable(state, vm, old)
+  const cloudInit = reinstallCloudInit(state, vm, image, command)
+  const volume = createBootVolume(draft, vm, disk.name, old, image)
+  requireQuota(state, volume, keepsOldVolume ? undefined : old)
+  const goal: Reinstall = {
+    type: 'Reinstall',
+    image: command.image,
+    volume: identityOf(volume),
+    oldVolume: identityOf(old),
+    keepsOldVolume,
+    ...(cloudInit && { cloudInit }),
+  }
+  const operation = start(draft, vm, goal, graceSeconds)
+  labelRequest(draft, operation, requestId, {
+    [IMAGE_LABEL]: image.meta.uid,
+    [SUBJECT_LABEL]: vm.meta.uid,
+  })
+  return draft.decision({ name, operation, volumes: keepsOldVolume ? [] : [old.meta.name] })
+}
+
+/** Starts to boot a rescue system. Repeating the request changes nothing. */
+export function decideRescue(
+  state: StateView,
+  command: CommandOf<'RescueVirtualMachine'>,
+): Decision {
+  const { graceSeconds, name, stamp } = command
+  const vm: VmRecord = findVm(state, name)
+  const draft = createDraft(state, stamp)
+  const image = findImage(state, command.image)
+  const cloudInit = rescueCloudInit(state, vm, image, command)
+  const current = intendedRescue(vm)
+  if (current?.image === command.image && sameData(current.cloudInit, cloudInit))
+    return draft.decision({ name, operation: runningRescue(state, name) })
+  requireChangeable(draft, vm, 'cannot be rescued', graceSeconds)
+  refuseInRescue(vm)
+  const boot = findVolume(state, volumeOf(bootDiskOf(vm)))
+  if (boot.spec.image === command.image)
+    refuseVm(
+      name,
+      `was installed from image "${command.image}", so that cannot be its rescue image`,
+      'both disks would have the same file system UUIDs, and the kernel could mount the wrong one',
+      'use the image of another distribution',
+    )
+  // Raises if a stopped VM has no capacity or quota to start.
+  setPowerState(createDraft(state, stamp), name, started(powerStateOf(vm)))
+  const volume = createRescueVolume(draft, vm, boot, image)
+  requireQuota(state, volume, volume)
+  const goal: Rescue = {
+    type: 'Rescue',
+    image: command.image,
+    volume: identityOf(volume),
+    cloudInit,
+  }
+  return draft.decision({ name, operation: start(draft, vm, goal, graceSeconds) })
+}
+
+/** Starts to leave rescue mode. Changes nothing if the VM is not in it. */
+export function decideUnrescue(
+  state: StateView,
+  { graceSeconds, name, stamp }: CommandOf<'UnrescueVirtualMachine'>,
+): Decision {
+  const vm = findVm(state, name)
+  const draft = createDraft(state, stamp)
+  if (!intendedRescue(vm)) return draft.decision({ name, operation: runningRescue(state, name) })
+  requireChangeable(draft, vm, 'cannot leave rescue mode', graceSeconds)
+  return draft.decision({ name, operation: start(draft, vm, { type: 'Unrescue' }, graceSeconds) })
+}
+
+function start(
+  draft: Draft,
+  vm: VirtualMachine,
+  goal: BootChange['goal'],
+  graceSeconds: number | undefined,
+): string {
+  const { name } = vm.meta
+  const bootChange: BootChange = { goal, ...(graceSeconds !== undefined && { graceSeconds }) }
+  const changing: VmRecord = { ...vm, bootChange }
+  draft.put('virtualMachine', name, changing)
+  const kind = goal.type === 'Reinstall' ? 'VirtualMachineReinstall' : 'VirtualMachineRescue'
+  const message =
+    goal.type === 'Unrescue'
+      ? 'leaving rescue mode'
+      : `writing image ${goal.image} to volume ${goal.volume.name}`
+  draft.event('Normal', kind, `vm/${name}`, message)
+  return startOperation(draft, kind, `vm/${name}`, message)
+}
+
+function retriedReinstall(
+  state: StateView,
+  { image, name, requestId }: CommandOf<'ReinstallVirtualMachine'>,
+): string | undefined {
+  const meta = operationOfRequest(state, `vm/${name}`, requestId)?.meta
+  if (!meta) return undefined
+  const usedUid = meta.labels[IMAGE_LABEL]
+  // The image may have been deleted since.
+  const askedUid = state.table('image').get(image)?.meta.uid ?? usedUid
+  if (usedUid === undefined || usedUid !== askedUid)
+    refuseInvalid(`request_id: "${requestId}" was used for another request; choose a new one`)
+  return meta.name
+}
+
+/** The rescue system that the VM has once its operation, if any, has ended. */
+function intendedRescue({
+  bootChange,
+  status,
+}: VmRecord): Pick<Rescue, 'image' | 'cloudInit'> | undefined {
+  if (!bootChange) return status.rescue
+  return bootChange.goal.type === 'Rescue' ? bootChange.goal : undefined
+}
+
+function runningRescue(state: StateView, name: string): string {
+  return state.runningOperation('VirtualMachineRescue', `vm/${name}`)?.meta.name ?? ''
+}
+
+function requireChangeable(
+  { stamp, state }: Draft,
+  vm: VmRecord,
+  problem: string,
+  graceSeconds: number | undefined,
+): void {
+  const { meta, status } = vm
+  const { name } = meta
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
+  refuseKubernetesOwned('VM', meta, stamp, 'edit')
+  if (engineOf(state, vm) !== LIBVIRT) refuseVm(name, `${problem}: libvirt does not run it`)
+  if (status.phase === 'Unknown') refuseVm(name, `${problem}: its node is offline`)
+  if (state.runningOperation('VirtualMachineClone', `vm/${name}`))
+    refuseOccupied(`VM "${name}" ${problem}: it is still being cloned`)
+  requireNoConflict(state, `vm/${name}`, 'rollback', problem)
+  for (const { volume } of status.disks)
+    requireNoConflict(state, `volume/${volume}`, 'start-vm', `cannot be used by VM "${name}"`)
+  // Raises now what the shutdown would raise later.
+  setPowerState(createDraft(state, stamp), name, HALTED, graceSeconds)
+}
+
+function refuseInRescue({ meta: { name }, status }: VirtualMachine): void {
+  if (status.rescue)
+    refuseVm(name, 'is in rescue mode', `leave it first: keelson vm unrescue ${name}`)
+}
+
+function findImage(state: StateView, name: string): Image {
+  if (name === '') refuseField('image', 'is missing')
+  return requireImage(state, name, Number.POSITIVE_INFINITY)
+}
+
+function bootDiskOf({ meta, spec }: VirtualMachine): VirtualMachineDisk {
+  const disk = spec.disks.find(({ bus, readOnly }) => !readOnly && bus !== 'Firmware')
+  return disk ?? refuseVm(meta.name, 'has no writable disk')
+}
+
+function requireDeletable(state: StateView, vm: VirtualMachine, volume: Volume): void {
+  const { name } = volume.meta
+  refuseProtected('VM', vm, KEEP_HINT)
+  refuseProtected('volume', volume, KEEP_HINT)
+  const problem = `cannot reinstall VM "${vm.meta.name}": its boot volume "${name}"`
+  if (blockingSnapshots(state, name).size > 0)
+    refuseOccupied(`${problem} has snapshots`, `delete them, ${KEEP_HINT}`)
+  if (state.nodeIndex.vmsOf(name).size > 1)
+    refuseOccupied(`${problem} is also used by another VM`, `detach it there, ${KEEP_HINT}`)
+}
+
+function identityOf({ meta: { name, uid } }: Volume): VolumeIdentity {
+  return { name, uid }
+}

@@ -1,0 +1,116 @@
+/** Changes the disks of a halted VM at the end of a reinstall, rescue or unrescue. */
+import { flatName, type VirtualMachineDisk } from '@keelson/shared/model'
+import type { Draft, PowerState, Reinstall, Rescue, VmRecord } from '../../../state/index.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { diskStatuses } from '../vm/volumes.ts'
+import { isOff, started, stopped, withoutBootChange } from './power.ts'
+import { discardVolume } from './volumes.ts'
+
+/** What was done, and the power state that the VM should get. */
+export interface Switched {
+  readonly message: string
+  readonly power: PowerState
+}
+
+/** Puts the changed VM, still halted and without its `bootChange`. */
+export function switchDisks(draft: Draft, changing: VmRecord): Switched {
+  const { goal, halted } = changing.bootChange!
+  const vm = withoutBootChange(changing)
+  const { before } = halted!
+  if (goal.type === 'Reinstall') return { message: replaceBootDisk(draft, vm, goal), power: before }
+  return goal.type === 'Rescue'
+    ? addRescueDisk(draft, vm, goal, before)
+    : removeRescueDisk(draft, vm, before)
+}
+
+function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
+  const { cloudInit, image, keepsOldVolume, oldVolume, volume } = goal
+  const { deviceAddresses, meta, spec, status } = vm
+  const old = spec.disks.find((disk) => volumeOf(disk) === oldVolume.name)!
+  const disks = spec.disks.map((disk) => (disk === old ? withNewVolume(disk, goal) : disk))
+  putVm(draft, {
+    ...vm,
+    meta: { ...meta, generation: meta.generation + 1 },
+    spec: { ...spec, disks, ...(cloudInit && { cloudInit }) },
+    status: { ...status, reinstalls: (status.reinstalls ?? 0) + 1 },
+    ...(deviceAddresses && {
+      deviceAddresses: {
+        pciBuses: withInheritedAddress(deviceAddresses.pciBuses, goal),
+        diskTargets: withInheritedAddress(deviceAddresses.diskTargets, goal),
+      },
+    }),
+  })
+  inheritSettings(draft, oldVolume.name, volume.name)
+  // The VM could be protected or edited while the image was being written.
+  const isOwned = old.source.type === 'NewVolume' && !old.source.newVolume.keep
+  const fate =
+    keepsOldVolume || !isOwned || spec.deletionProtection
+      ? `kept volume ${oldVolume.name}`
+      : discardVolume(draft, oldVolume.name)
+  return `reinstalled from image ${image}; ${fate}`
+}
+
+function withNewVolume(disk: VirtualMachineDisk, goal: Reinstall): VirtualMachineDisk {
+  const { source } = disk
+  const { name } = goal.volume
+  if (source.type === 'Volume') return { ...disk, source: { type: 'Volume', volume: name } }
+  const spec = { ...source.newVolume.spec, image: goal.image }
+  return { ...disk, source: { ...source, newVolume: { ...source.newVolume, name, spec } } }
+}
+
+/** With a new address, the guest would find the boot disk after its data disks. */
+function withInheritedAddress<T>(
+  addresses: Readonly<Record<string, T>>,
+  { oldVolume, volume }: Reinstall,
+): Record<string, T> {
+  const { [`disk/${flatName(oldVolume.name)}`]: address, ...others } = addresses
+  return address === undefined ? others : { ...others, [`disk/${flatName(volume.name)}`]: address }
+}
+
+/** Schedules and affinities select volumes by label. */
+function inheritSettings(draft: Draft, from: string, to: string): void {
+  const old = draft.get('volume', from)!
+  const volume = draft.get('volume', to)!
+  const { deletionProtection, rules } = old.spec
+  draft.put('volume', to, {
+    ...volume,
+    meta: { ...volume.meta, labels: old.meta.labels },
+    spec: {
+      ...volume.spec,
+      ...(rules && { rules }),
+      ...(deletionProtection && { deletionProtection }),
+    },
+  })
+}
+
+function addRescueDisk(
+  draft: Draft,
+  vm: VmRecord,
+  { cloudInit, image, volume }: Rescue,
+  before: PowerState,
+): Switched {
+  const rescue = {
+    image,
+    volume: volume.name,
+    instanceId: volume.uid,
+    cloudInit,
+    wasStopped: isOff(before),
+  }
+  putVm(draft, { ...vm, status: { ...vm.status, rescue } })
+  return { message: `entered rescue mode with image ${image}`, power: started(before) }
+}
+
+function removeRescueDisk(draft: Draft, vm: VmRecord, before: PowerState): Switched {
+  const { rescue, ...status } = vm.status
+  const { volume, wasStopped } = rescue!
+  putVm(draft, { ...vm, status })
+  return {
+    message: `left rescue mode; ${discardVolume(draft, volume)}`,
+    power: wasStopped ? stopped(before) : before,
+  }
+}
+
+function putVm(draft: Draft, vm: VmRecord): void {
+  const status = { ...vm.status, disks: diskStatuses(vm.spec, vm.status) }
+  draft.put('virtualMachine', vm.meta.name, { ...vm, status })
+}

@@ -1,0 +1,160 @@
+/** Creates the new volume of a reinstall or rescue, and deletes the one that is left over. */
+import { isCode } from '@keelson/shared/errors'
+import {
+  alignUp,
+  type Image,
+  type VirtualMachine,
+  VOLUME_ALIGNMENT_BYTES,
+  type Volume,
+  type VolumeSpec,
+} from '@keelson/shared/model'
+import {
+  type Draft,
+  poolId,
+  quotaUsedByRecord,
+  type StateView,
+  type VolumeIdentity,
+} from '../../../state/index.ts'
+import { nearestQuota, refuseOverQuota } from '../../cluster/tenant/quota.ts'
+import type { Labels } from '../../common/command.ts'
+import { derivedUid, includeDecision } from '../../common/compose.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { refusalOf, refusePrecondition } from '../../common/refuse.ts'
+import { endEncryptionRequirement, protectionOf } from '../../copies/index.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { isReplicated } from '../../storage/volume/attach.ts'
+import { decideCreateVolume, decideDeleteVolume } from '../../storage/volume/volume.ts'
+import { freeVolumeName } from '../vm/volume-names.ts'
+
+/** Space for the tools that a user installs in the rescue system. */
+const RESCUE_SPARE_BYTES = 2 ** 30
+const NO_BACKUP: Labels = { 'keelson.io/no-backup': 'true' }
+
+/** The volume, unless it has been deleted. */
+export function findByIdentity(
+  state: StateView,
+  { name, uid }: VolumeIdentity,
+): Volume | undefined {
+  const volume = state.volumes.get(name)
+  const isSame = volume?.meta.uid === uid && volume.meta.deletionRequestedAt === undefined
+  return isSame ? volume : undefined
+}
+
+/** Creates the successor of a boot volume, with its size unless the image is larger. */
+export function createBootVolume(
+  draft: Draft,
+  vm: VirtualMachine,
+  diskName: string,
+  old: Volume,
+  image: Image,
+): Volume {
+  const name = freeVolumeName(draft.state, vm.meta.name, diskName)
+  const sizeBytes = Math.max(old.spec.sizeBytes, sizeOf(image))
+  const spec = { ...storageLike(draft.state, old, image), sizeBytes }
+  try {
+    createVolume(draft, vm, name, spec)
+  } catch (error) {
+    const canBeRemote = isReplicated(old) && vm.spec.volumeLocality !== 'Required'
+    if (!canBeRemote || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+    const { nodes, rules } = old.spec
+    createVolume(draft, vm, name, { ...spec, nodes, ...(rules && { rules }) })
+  }
+  return withoutPlacementLimits(draft, name, old)
+}
+
+/** Creates a rescue disk beside the boot volume. It does without the nodes that are unavailable. */
+export function createRescueVolume(
+  draft: Draft,
+  vm: VirtualMachine,
+  boot: Volume,
+  image: Image,
+): Volume {
+  const { state } = draft
+  const name = freeVolumeName(state, vm.meta.name, 'rescue')
+  const like = storageLike(state, boot, image)
+  const nodes = dataReplicas(boot)
+    .filter(({ node }) => isOnline(state, node) && state.nodes.get(node)?.spec.schedulable)
+    .filter(({ node, pool }) => !state.pools.get(poolId(node, pool))?.spec.cordoned)
+    .map(({ node }) => node)
+  if (nodes.length === 0)
+    refusePrecondition(
+      `cannot rescue VM "${vm.meta.name}": every node or pool of volume "${boot.meta.name}" is offline or cordoned`,
+    )
+  const sizeBytes = sizeOf(image) + RESCUE_SPARE_BYTES
+  const replicas = Math.min(like.replicas, nodes.length)
+  createVolume(draft, vm, name, { ...like, nodes, replicas, sizeBytes })
+  return withoutPlacementLimits(draft, name, boot)
+}
+
+function sizeOf({ status }: Image): number {
+  return alignUp(status.sizeBytes, VOLUME_ALIGNMENT_BYTES)
+}
+
+/**
+ * The same nodes keep the VM's locality and failover node valid. They satisfy the source's
+ * affinities already, and its anti-affinities would exclude them.
+ */
+function storageLike(state: StateView, source: Volume, image: Image): VolumeSpec {
+  const { deletionProtection: _, rules, ...spec } = source.spec
+  return {
+    ...spec,
+    ...(rules && { rules: { ...rules, affinities: [], groups: [] } }),
+    ...(protectionOf(state, source).encrypted && { encrypted: true }),
+    nodes: dataReplicas(source).map(({ node }) => node),
+    image: image.meta.name,
+    sourceSnapshot: '',
+  }
+}
+
+function createVolume(
+  draft: Draft,
+  { meta }: VirtualMachine,
+  name: string,
+  spec: VolumeSpec,
+): void {
+  includeDecision(draft, (state) =>
+    decideCreateVolume(state, {
+      type: 'CreateVolume',
+      stamp: { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) },
+      name,
+      labels: NO_BACKUP,
+      tenant: meta.tenant ?? '',
+      spec,
+      isUnreported: true,
+    }),
+  )
+}
+
+/** Drops the restrictions that only served to place the volume. */
+function withoutPlacementLimits(draft: Draft, name: string, source: Volume): Volume {
+  endEncryptionRequirement(draft, name, source.spec)
+  const placed = draft.get('volume', name)!
+  const volume = { ...placed, spec: { ...placed.spec, nodes: source.spec.nodes } }
+  draft.put('volume', name, volume)
+  return volume
+}
+
+/**
+ * Checks the quota as if `temporary` were deleted already. A tenant that is over its quota is
+ * refused, so it can exceed the quota by one temporary volume at most.
+ */
+export function requireQuota(state: StateView, created: Volume, temporary?: Volume): void {
+  const needed = quotaUsedByRecord({ kind: 'volume', value: created })
+  if (!needed) return
+  const freed = quotaUsedByRecord({ kind: 'volume', value: temporary })?.direct
+  for (const [key, amount] of needed.direct) {
+    const isOver = (nearestQuota(state, needed.tenant, key)?.left ?? 0) < 0
+    const credit = isOver ? 0 : (freed?.get(key) ?? 0)
+    refuseOverQuota(state, needed.tenant, key, amount - credit)
+  }
+}
+
+/** Deletes a volume as a user would, unless that is refused. Returns the outcome as text. */
+export function discardVolume(draft: Draft, name: string): string {
+  const refusal = refusalOf(() =>
+    includeDecision(draft, (state) =>
+      decideDeleteVolume(state, { type: 'DeleteVolume', stamp: draft.stamp, name }),
+    ),
+  )
+  return refusal === undefined ? `deleted volume ${name}` : `kept volume ${name} (${refusal})`
+}

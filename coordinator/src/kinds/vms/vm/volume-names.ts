@@ -1,0 +1,34 @@
+/** Names the volumes that the coordinator creates for a VM. */
+import { localName, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+
+const LONGEST_NAME = 63
+/** Leaves space for a part of the VM's name. */
+const LONGEST_ROLE = 40
+
+/** "VM-ROLE", or "VM-ROLE-2" and so on if that is taken. A long name is shortened. */
+export function freeVolumeName(state: StateView, vm: string, role: string): string {
+  const word = role.slice(0, LONGEST_ROLE).replace(/-+$/, '')
+  for (let attempt = 1; ; attempt++) {
+    const suffix = attempt === 1 ? `-${word}` : `-${word}-${attempt}`
+    const excess = Math.max(0, localName(vm).length + suffix.length - LONGEST_NAME)
+    const name = vm.slice(0, vm.length - excess).replace(/-+$/, '') + suffix
+    if (!state.volumes.has(name)) return name
+  }
+}
+
+/** A reinstall renames the boot volume. A manifest that names no volumes must still match. */
+export function withReinstalledNames(
+  spec: VirtualMachineSpec,
+  existing: VirtualMachine | undefined,
+): VirtualMachineSpec {
+  if (!existing?.status.reinstalls) return spec
+  const disks = spec.disks.map((disk) => {
+    const { source } = disk
+    const stored = existing.spec.disks.find(({ name }) => name === disk.name)?.source
+    if (source.type !== 'NewVolume' || stored?.type !== 'NewVolume') return disk
+    const name = source.newVolume.name || stored.newVolume.name
+    return { ...disk, source: { ...source, newVolume: { ...source.newVolume, name } } }
+  })
+  return { ...spec, disks }
+}
