@@ -61,6 +61,7 @@ const NOT_CREATED: Partial<Record<RecordKind, string>> = {
   hardwareProfile: 'names no object',
   idempotencyKey: BY_UID,
   rebalance: 'history once its operation has ended',
+  rebalanceHistory: 'matches VMs by UID, and only keeps one off a node for a week',
   securityAudit: 'history',
   securityAuditExpiry: 'history',
   settings: 'names no object',

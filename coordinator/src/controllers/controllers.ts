@@ -11,6 +11,7 @@
  *   disks           pools, tasks       pools (wear), drains failing ones, removes old tasks
  *   standbys        policies, VMs      VMs (failover node), events if capacity is lacking
  *   rebalance       rebalances, volumes starts moves and records their results
+ *   auto-rebalance  VMs, their load    starts migrations, and keeps their history
  *   healing         nodes, volumes     replaces lost replicas, removes lost nodes
  *   resyncs         volumes, settings  volumes (queued resyncs)
  *   operations      operations, nodes  the next step of each, when it is due
@@ -38,6 +39,7 @@ import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/share
 import { expiredRecords, TRACKED_KINDS } from '../kinds/index.ts'
 import { createAssignmentController } from './assignments.ts'
 import { expireAttachments } from './attachments.ts'
+import { createAutoRebalanceController } from './auto-rebalance.ts'
 import { advanceBackups, concernsBackups } from './backups.ts'
 import { backUpCluster, type ClusterBackupDeps } from './cluster-backups.ts'
 import { reconcileDisks } from './disks.ts'
@@ -194,6 +196,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     hardware,
     standbys,
     rebalance,
+    start('auto-rebalance', METRICS_PERIOD_MS, createAutoRebalanceController),
     healing,
     resyncs,
     start('operations', OPERATIONS_PERIOD_MS, createOperationController),

@@ -5,6 +5,7 @@ import { backupJob } from './backups/backup-job/index.ts'
 import { backupTarget } from './backups/backup-target/index.ts'
 import { schedule } from './backups/schedule/index.ts'
 import { app } from './cluster/app/index.ts'
+import { autoRebalance } from './cluster/auto-rebalance/index.ts'
 import { cluster } from './cluster/cluster/index.ts'
 import { fencing } from './cluster/fencing/index.ts'
 import { node } from './cluster/node/index.ts'
@@ -69,6 +70,7 @@ export const KINDS = [
   schedule,
   policy,
   rebalance,
+  autoRebalance,
   operation,
   bridge,
   network,

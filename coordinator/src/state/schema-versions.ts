@@ -215,6 +215,7 @@ const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, [
   'floatingIp',
   'formerName',
   'idempotencyKey',
+  'rebalanceHistory',
   'notificationQueue',
   'notificationSecret',
   'notificationTarget',

@@ -13,6 +13,12 @@ import type { StateView } from '../../state/index.ts'
 import { CPU, type Fleet } from '../fleet/index.ts'
 import { applyMove, type PlannedMove, planRebalance } from '../rebalance/index.ts'
 import { type FleetView, fleetView } from '../view/index.ts'
+import {
+  limitedToTargets,
+  type MigrationTargets,
+  pinAllBut,
+  searchOptionsFor,
+} from './migrations-only.ts'
 import { moveRules, withImmovablePinned } from './move-rules.ts'
 import { resolveObjective, type VmCpuLoads } from './objectives.ts'
 import { planRepairs, type Repair } from './repairs.ts'
@@ -29,6 +35,8 @@ export interface PlanRequest {
   readonly seed: number
   /** For the Load objective: CPU usage in millicores, by VM name. */
   readonly loads?: Readonly<Record<string, number>>
+  /** If set, only these VMs move, and no replica does. */
+  readonly migrationTargets?: MigrationTargets
 }
 
 /** Placements that the search evaluates per VM and volume. */
@@ -50,16 +58,19 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const fleet = now.clone()
   const nodes = nodesTakingPart(view, request.labelSelector)
   const budgetBytes = request.budgetBytes || Number.POSITIVE_INFINITY
-  const { maximumMoves, objective, seed } = request
+  const { maximumMoves, migrationTargets: targets, objective, seed } = request
   const loads = new Map(Object.entries(request.loads ?? {}))
-  const repairs = planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
+  if (targets) pinAllBut(fleet, targets)
+  const rules = targets ? limitedToTargets(moveRules(view), targets) : moveRules(view)
+  const repairs = targets ? [] : planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
   const spentBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
-  const { after, before, moves } = planRebalance(fleet, moveRules(view), {
+  const { after, before, moves } = planRebalance(fleet, rules, {
     objective: resolveObjective(view, objective, loads),
     nodes,
     seed,
     maximumMoves: maximumMoves - repairs.length,
     evaluations: evaluationsFor(fleet.vms.size + fleet.volumes.size),
+    ...(targets && searchOptionsFor(targets)),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - spentBytes }),
   })
   const told = tellMoves(view, now, [...repairs, ...moves], loads)

@@ -32,6 +32,7 @@ import { notificationMetrics } from './notifications.ts'
 import { oidcMetrics } from './oidc.ts'
 import { tenantTrafficMetric } from './tenant-traffic.ts'
 import { transitEncryptionMetrics } from './transit-encryption.ts'
+import { vmOperationMetrics } from './vm-operations.ts'
 import { vmUsageMetrics } from './vm-usage.ts'
 
 /** The metrics that only the leader can report. */
@@ -62,6 +63,7 @@ export async function clusterMetrics(
     ...networkMetrics(pipeline.state),
     ...imageMetrics(pipeline.state),
     ...backupMetrics(pipeline.state, Date.now()),
+    ...vmOperationMetrics(pipeline.state, Date.now()),
     ...vmUsageMetrics(pipeline.state, metrics),
     gauge(
       'findings',

@@ -13,6 +13,7 @@ import { setVmEngine } from '../../vms/vm/engine-setting.ts'
 import { defineSetting } from './define.ts'
 import {
   BASE_URL,
+  DAILY_WINDOW,
   duration,
   identifier,
   ON_OFF,
@@ -50,6 +51,48 @@ export const SETTINGS = {
     description: 'Time without a heartbeat before a node is Offline',
     type: duration('7s', '10m'),
     default: 7_000,
+  }),
+  rebalanceCooldownMs: defineSetting({
+    name: 'rebalance.cooldown',
+    description: 'Time before a VM is moved automatically again',
+    type: duration('1h', '7d'),
+    default: 86_400_000,
+  }),
+  rebalanceMinimumGainPercent: defineSetting({
+    name: 'rebalance.minimum-gain',
+    description: 'Percentage points of CPU load that an automatic move must gain',
+    type: wholeNumber(1, 50),
+    default: 5,
+  }),
+  rebalanceMode: defineSetting({
+    name: 'rebalance.mode',
+    description: 'Migrate VMs away from nodes with sustained CPU load',
+    type: oneOf('off', 'suggest', 'apply'),
+    default: 'off',
+  }),
+  rebalanceMovesPerDay: defineSetting({
+    name: 'rebalance.moves-per-day',
+    description: 'Maximum automatic moves in any 24 hours',
+    type: wholeNumber(1, 200),
+    default: 6,
+  }),
+  rebalanceSustainedForMs: defineSetting({
+    name: 'rebalance.sustained-for',
+    description: 'Time for which a node must be overloaded',
+    type: duration('5m', '2h'),
+    default: 1_800_000,
+  }),
+  rebalanceThresholdPercent: defineSetting({
+    name: 'rebalance.threshold',
+    description: 'CPU load in percent at which a node is overloaded',
+    type: wholeNumber(10, 95),
+    default: 80,
+  }),
+  rebalanceWindow: defineSetting({
+    name: 'rebalance.window',
+    description: 'Time of day at which automatic moves may start',
+    type: orWord(DAILY_WINDOW, 'always', ''),
+    default: '',
   }),
   evacuateFailingDisks: defineSetting({
     name: 'replication.evacuate-failing-disks',

@@ -105,6 +105,25 @@ export const BASE_URL: ValueType<string> = {
   format: String,
 }
 
+/** Times of day in UTC, such as "22:00-06:00". */
+export const DAILY_WINDOW: ValueType<string> = {
+  accepts: 'a time range in UTC such as 22:00-06:00',
+  parse(text) {
+    const times = text.split('-').map((time) => time.trim().padStart(5, '0'))
+    const areTimes = times.every((time) => /^([01]\d|2[0-3]):[0-5]\d$/.test(time))
+    return areTimes && times.length === 2 && times[0] !== times[1] ? times.join('-') : undefined
+  },
+  format: String,
+}
+
+/** Whether a time is in a `DAILY_WINDOW`. Every time is in an empty one. */
+export function isInDailyWindow(window: string, at: number): boolean {
+  const [from, until] = window.split('-')
+  if (!from || !until) return true
+  const time = new Date(at).toISOString().slice(11, 16)
+  return from < until ? from <= time && time < until : from <= time || time < until
+}
+
 /** A type with one more value, which is written as `word`. */
 export function orWord<T extends SettingValue>(
   type: ValueType<T>,

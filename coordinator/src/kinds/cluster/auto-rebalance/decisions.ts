@@ -1,0 +1,50 @@
+/** Starts an automatic move, and records why one is only suggested or is not possible. */
+import { createDraft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findVm } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { migrateVm } from '../../vms/vm/migration.ts'
+import { SETTINGS } from '../setting/settings.ts'
+import { mayMoveAutomatically, recordMove, whyOnHold } from './limits.ts'
+
+/** A live migration that relieves an overloaded node. */
+export interface AutomaticMove {
+  readonly name: string
+  readonly fromNode: string
+  readonly toNode: string
+  readonly explanation: string
+}
+
+/** Unlike a user's migration, this one is also refused if it breaks a warn-only guarantee. */
+export function decideAutomaticMove(
+  state: StateView,
+  { dryRun, explanation, fromNode, name, stamp, toNode }: CommandOf<'StartAutomaticMove'>,
+): Decision {
+  if (!dryRun && SETTINGS.rebalanceMode.read(state) !== 'apply')
+    refusePrecondition('automatic rebalancing has been turned off')
+  const hold = whyOnHold(state, stamp.now)
+  if (hold) refusePrecondition(hold)
+  const vm = findVm(state, name)
+  if (vm.status.node !== fromNode || !mayMoveAutomatically(state, vm, stamp.now))
+    refusePrecondition(`VM "${name}" has changed since the move was planned`)
+  const draft = createDraft(state, stamp)
+  // An event of the VM would show the nodes' load to its tenant.
+  draft.event('Normal', 'RebalanceMove', `node/${fromNode}`, explanation)
+  migrateVm(draft, { name, stamp, toNode })
+  recordMove(draft, vm)
+  const decision = draft.decision({ name })
+  for (const { kind, value } of decision.writes)
+    if (kind === 'event' && value?.reason === 'GuaranteeWarning')
+      refusePrecondition(`with VM "${name}" on ${toNode}, ${value.message}`)
+  return decision
+}
+
+/** Emits an event about an overloaded node. */
+export function decideRebalanceNotice(
+  state: StateView,
+  { message, node, reason, stamp }: CommandOf<'RecordRebalanceNotice'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  draft.event(reason === 'RebalanceBlocked' ? 'Warning' : 'Normal', reason, `node/${node}`, message)
+  return draft.decision({ name: node })
+}

@@ -1,0 +1,147 @@
+/** Finds the nodes with sustained CPU load, and the migrations that would be worth making. */
+import { formatDuration, type Move, subjectName, type VirtualMachine } from '@keelson/shared/model'
+import { cpuCapacityOf } from '../../../placement/index.ts'
+import type { StateView } from '../../../state/index.ts'
+import { incompatibleMigrationTargets } from '../../vms/vm/migratability.ts'
+import { SETTINGS } from '../setting/settings.ts'
+import type { AutomaticMove } from './decisions.ts'
+import { mayMoveAutomatically, nodesLeftThisWeek } from './limits.ts'
+
+/** The recent CPU usage of a VM. */
+export interface VmLoadSeries {
+  /** Millicores, one sample per minute, the newest first. Never empty. */
+  readonly samples: readonly number[]
+  /** How many samples were taken since the VM came to its node. */
+  readonly samplesOnNode: number
+}
+
+/** The cluster's load over the time of `rebalance.sustained-for`. */
+export interface LoadSurvey {
+  /** The busiest first. */
+  readonly overloadedNodes: readonly string[]
+  /** Mean usage in millicores, by VM name. */
+  readonly loads: Readonly<Record<string, number>>
+  /** By VM name, the nodes to which a migration would be worthwhile. */
+  worthwhileTargets(now: number): Readonly<Record<string, readonly string[]>>
+  /** Explains planned moves, and sorts them by falling gain. */
+  rank(moves: readonly Move[]): readonly AutomaticMove[]
+  describeNode(node: string): string
+}
+
+interface NodeLoad {
+  readonly capacityMillis: number
+  readonly totals: Float64Array
+  meanMillis: number
+  /** False if it runs a VM whose usage is unknown. */
+  isMeasured: boolean
+}
+
+/** The share of samples that must be above the threshold, so that a short dip does not count. */
+const SUSTAINED_SHARE = 0.9
+/** Each candidate is checked against every node, on the coordinator's main thread. */
+const MAX_CANDIDATES = 64
+
+/** A VM's samples count toward its current node, so a migration has its full effect at once. */
+export function surveyLoad(
+  state: StateView,
+  seriesByUid: ReadonlyMap<string, VmLoadSeries>,
+  sampleCount: number,
+): LoadSurvey {
+  const threshold = SETTINGS.rebalanceThresholdPercent.read(state)
+  const minimumGain = SETTINGS.rebalanceMinimumGainPercent.read(state)
+  const { loads, nodes } = sumByNode(state, seriesByUid, sampleCount)
+  const percentOf = (node: string, addedMillis: number = 0): number => {
+    const { capacityMillis, meanMillis } = nodes.get(node)!
+    return (100 * (meanMillis + addedMillis)) / capacityMillis
+  }
+  const gainOf = (millis: number, from: string, to: string): number =>
+    percentOf(from) - Math.max(percentOf(from, -millis), percentOf(to, millis))
+  const overloadedNodes = [...nodes.keys()]
+    .filter((node) => isOverloaded(nodes.get(node)!, threshold))
+    .sort((a, b) => percentOf(b) - percentOf(a))
+
+  function candidatesOn(node: string, now: number): readonly VirtualMachine[] {
+    return [...state.nodeIndex.vmsOn(node)]
+      .map((name) => state.virtualMachines.get(name)!)
+      .filter(({ meta, status }) => {
+        const isSettled = (seriesByUid.get(meta.uid)?.samplesOnNode ?? 0) >= sampleCount
+        const relief = percentOf(node) - percentOf(node, -(loads[meta.name] ?? 0))
+        return status.node === node && isSettled && relief >= minimumGain
+      })
+      .filter((vm) => mayMoveAutomatically(state, vm, now))
+  }
+
+  function targetsOf(vm: VirtualMachine, now: number): readonly string[] {
+    const millis = loads[vm.meta.name]!
+    const incompatible = incompatibleMigrationTargets(state, vm)
+    const left = nodesLeftThisWeek(state, vm, now)
+    return [...nodes.keys()]
+      .filter((to) => nodes.get(to)!.isMeasured && !incompatible.has(to) && !left.includes(to))
+      .filter((to) => percentOf(to, millis) < threshold)
+      .filter((to) => gainOf(millis, vm.status.node, to) >= minimumGain)
+  }
+
+  function describeNode(node: string): string {
+    const period = formatDuration(SETTINGS.rebalanceSustainedForMs.read(state))
+    return `VMs used ${Math.round(percentOf(node))}% of the CPU of ${node} over ${period}`
+  }
+
+  function explain({ fromNode, subject, toNode }: Move): AutomaticMove {
+    const name = subjectName({ subject })
+    const millis = loads[name]!
+    const source = `${fromNode} at ${Math.round(percentOf(fromNode, -millis))}%`
+    const target = `${toNode} at ${Math.round(percentOf(toNode, millis))}%`
+    const effect = `${subject} (${(millis / 1_000).toFixed(1)} CPUs) to ${toNode} leaves ${source} and ${target}`
+    return { name, fromNode, toNode, explanation: `${describeNode(fromNode)}; migrating ${effect}` }
+  }
+
+  return {
+    overloadedNodes,
+    loads,
+    describeNode,
+    worthwhileTargets(now) {
+      const entries = overloadedNodes
+        .flatMap((node) => candidatesOn(node, now))
+        .slice(0, MAX_CANDIDATES)
+        .map((vm) => [vm.meta.name, targetsOf(vm, now)] as const)
+      return Object.fromEntries(entries.filter(([, targets]) => targets.length > 0))
+    },
+    rank(moves) {
+      const gain = (move: Move): number =>
+        gainOf(loads[subjectName(move)]!, move.fromNode, move.toNode)
+      return moves.toSorted((a, b) => gain(b) - gain(a)).map(explain)
+    },
+  }
+}
+
+function isOverloaded({ capacityMillis, totals }: NodeLoad, thresholdPercent: number): boolean {
+  const above = totals.filter((millis) => 100 * millis >= thresholdPercent * capacityMillis)
+  return above.length >= SUSTAINED_SHARE * totals.length
+}
+
+function sumByNode(
+  state: StateView,
+  seriesByUid: ReadonlyMap<string, VmLoadSeries>,
+  sampleCount: number,
+): { readonly loads: Record<string, number>; readonly nodes: ReadonlyMap<string, NodeLoad> } {
+  const nodes = new Map<string, NodeLoad>()
+  for (const [name, capacityMillis] of cpuCapacityOf(state)) {
+    const totals = new Float64Array(sampleCount)
+    nodes.set(name, { capacityMillis, totals, meanMillis: 0, isMeasured: true })
+  }
+  const loads: Record<string, number> = {}
+  for (const { meta, status } of state.virtualMachines.values()) {
+    const node = nodes.get(status.targetNode || status.node)
+    if (!node) continue
+    const samples = seriesByUid.get(meta.uid)?.samples
+    if (!samples) {
+      if (status.phase === 'Running') node.isMeasured = false
+      continue
+    }
+    for (const [age, millis] of samples.entries()) node.totals[age]! += millis
+    const mean = samples.reduce((sum, millis) => sum + millis, 0) / samples.length
+    loads[meta.name] = mean
+    node.meanMillis += mean
+  }
+  return { loads, nodes }
+}
