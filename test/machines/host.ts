@@ -17,6 +17,7 @@ import { temporaryDirectory, until } from '../programs/index.ts'
 /** A cluster of one host that runs machines. */
 export interface GuestCluster extends EndToEnd {
   readonly libvirt: LibvirtNode
+  readonly deviceDirectory: string
   /** Path of the guest's raw disk of 32 MiB. */
   readonly image: string
   /** Makes a machine of an image from a file; returns when its host says that it runs. */
@@ -37,7 +38,7 @@ export async function startGuestCluster(
   const cluster = await startEndToEnd(programs, [...flags, ...agentFlags])
   const consoles = await shareRun(join(cluster.directory, 'agent'), place('libvirt/run'))
   await mkdir(place('image'))
-  const image = makeGuestImage(place('image'))
+  let image: string | undefined
   const keelson = async (line: string) => {
     const ran = await cluster.keelson(...line.split(' '))
     if (ran.code !== 0) throw new Error(`${line}: ${ran.stderr}`)
@@ -49,12 +50,16 @@ export async function startGuestCluster(
     const { json } = await keelson(`node show ${cluster.node} -o json`)
     return json().node.status.capabilities.includes('machine') || undefined
   })
-  return {
+  const guests: GuestCluster = {
     ...cluster,
     libvirt,
-    image,
+    deviceDirectory: place('devices'),
+    get image() {
+      image ??= makeGuestImage(place('image'))
+      return image
+    },
     async boot(name) {
-      await keelson(`image create guest --from ${image}`)
+      await keelson(`image create guest --from ${guests.image}`)
       await keelson(`vm create ${name} --cpu 1 --memory 128MiB --image guest`)
       await until(`machine ${name}`, async () => {
         const { json } = await keelson(`vm show ${name} -o json`)
@@ -64,11 +69,14 @@ export async function startGuestCluster(
     async [Symbol.asyncDispose]() {
       await libvirt.stop()
       links.kill('SIGKILL')
+      // A test may have restarted it.
+      cluster.agent = guests.agent
       await cluster[Symbol.asyncDispose]()
       await rm(consoles, { recursive: true, force: true })
       await temporary[Symbol.asyncDispose]()
     },
   }
+  return guests
 }
 
 /** The host of libvirt has a /run of its own, where the agent is to find the consoles. */

@@ -152,6 +152,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   },
   ResizeVolume: { name: 'pair', sizeBytes: size(20), dryRun },
   MoveReplica: (answers) => ({ volume: 'bulk-3', fromNode: hostOf('bulk-3')(answers), dryRun }),
+  MigrateVolume: { volume: 'bulk-3', dryRun },
   DeleteVolume: { name: 'old', dryRun },
   AttachVolume: (answers) => ({ volume: 'trio', node: hostOf('trio')(answers), dryRun }),
   DetachVolume: { volume: 'pair', node: 'sim-a-01', dryRun },

@@ -27,6 +27,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['ip', 'iproute2', AGENTS],
   ['pkill', 'procps', AGENTS],
   ['mkfs.ext4', 'e2fsprogs', ['test/e2e', WALKTHROUGHS, ...FILE_SYSTEMS]],
+  ['as', 'binutils', ['test/machines']],
   ['mkfs.xfs', 'xfsprogs', [...FILE_SYSTEMS, 'test/machines']],
   ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
   ['xz', 'xz-utils', ['agent/src/storage/images']],

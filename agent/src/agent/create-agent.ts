@@ -4,6 +4,7 @@
  * dependencies. All waiting and randomness go through the injected clock and random number
  * generator.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import type { Hello, ObservedReplica } from '@keelson/shared/model'
@@ -20,6 +21,7 @@ import { type Ledger, summarizeStoredState } from '../ledger/index.ts'
 import type { ClusterView, CreateDriver } from '../reconcile/index.ts'
 import type { PoolKeys } from '../storage/pools/index.ts'
 import {
+  createAliasLinker,
   type DiskTools,
   type ReconcilerStatus,
   type StepTools,
@@ -49,6 +51,8 @@ export interface AgentDeps extends StepTools {
    * Who uses a block device, one sentence for each use. Absent where volumes are not real devices.
    */
   readonly findHolders?: (kernelDevice: string) => Promise<readonly string[]>
+  /** Where the volumes' device links are. Absent where volumes are not real devices. */
+  readonly deviceDirectory?: string
   /** Absent where pools cannot be encrypted. */
   readonly poolKeys?: PoolKeys
   /** VM consoles; absent if the node has none. */
@@ -103,6 +107,17 @@ export function createAgent(deps: AgentDeps): Agent {
     return status?.state === 'Active' && status.sessions === toldBy
   }
 
+  const linkAliases = deps.deviceDirectory && createAliasLinker(deps.deviceDirectory)
+  let linking: Promise<void> = Promise.resolve()
+
+  function updateAliases(): void {
+    if (!linkAliases) return
+    linking = linking
+      .then(() => linkAliases(ledger.current()?.replicas ?? []))
+      .catch((err) => log.warn({ err }, 'cannot link the devices of migrated volumes'))
+  }
+
+  if (ledger.current()) updateAliases()
   const reconciler = startReconciler({
     driver,
     replication,
@@ -143,6 +158,7 @@ export function createAgent(deps: AgentDeps): Agent {
       const teller = session?.status().sessions
       await ledger.store(desired)
       toldBy = teller
+      updateAliases()
       log.debug({ generation: desired.generation }, 'desired document stored')
       reconciler.trigger()
     },
@@ -198,7 +214,10 @@ export function createAgent(deps: AgentDeps): Agent {
     volume(name) {
       const wanted = ledger
         .current()
-        ?.replicas.find(({ intent, volume }) => volume === name && intent === 'Present')
+        ?.replicas.find(
+          ({ alias, intent, volume }) =>
+            (volume === name || alias === name) && intent === 'Present',
+        )
       return wanted && reconciler.observed()?.replicas.get(wanted.volumeUid)
     },
     cluster: {
@@ -210,7 +229,7 @@ export function createAgent(deps: AgentDeps): Agent {
     ended: started.ended,
     async stop() {
       started.stop()
-      await Promise.all([reconciler.stop(), inventory.stop()])
+      await Promise.all([reconciler.stop(), inventory.stop(), linking])
     },
   }
 }

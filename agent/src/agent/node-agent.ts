@@ -176,6 +176,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     driver,
     replication: replication?.driver,
     makeFilesystem: (device, type, call) => ensureFilesystem(runner, device, type, call),
+    deviceDirectory,
     findHolders,
     poolKeys,
     consoles: {

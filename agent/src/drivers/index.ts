@@ -2,6 +2,7 @@
  * Lists the drivers for all kinds of node item (the resources in a node's desired state), for real
  * and simulated nodes.
  */
+
 import { bridgeModule } from '../networks/bridges/index.ts'
 import { networkModule } from '../networks/ovn/index.ts'
 import { simulateWireguard } from '../networks/wireguard/index.ts'
@@ -12,6 +13,7 @@ import type {
   SimulatedNode,
 } from '../reconcile/index.ts'
 import { backupModule } from '../storage/backups/index.ts'
+import { volumeCopyModule } from '../storage/copy/index.ts'
 import { volumeExportModule } from '../storage/export/index.ts'
 import { imageModule } from '../storage/images/index.ts'
 import { volumeImportModule } from '../storage/import/index.ts'
@@ -24,6 +26,7 @@ const MODULES: readonly DriverModule[] = [
   imageModule,
   volumeExportModule,
   volumeImportModule,
+  volumeCopyModule,
   vmModule,
   metadataModule,
   backupModule,

@@ -1,7 +1,7 @@
 /** Plans hotplug, resizing and throttling for the disks of a running VM. Pure. */
 
-import { join } from 'node:path'
-import { sameData } from '@keelson/shared/model'
+import { basename, join } from 'node:path'
+import { isStorageName, sameData } from '@keelson/shared/model'
 import type { VmLayout } from '@keelson/shared/node-items'
 import {
   type DomainNodeSettings,
@@ -56,6 +56,8 @@ export function planDisks(
   const devices = new Set(['', ...wanted.map(deviceOf)])
   for (const { bus, device, target } of seen) {
     if (devices.has(device)) continue
+    // A restored coordinator may not know that the missing volume was migrated to this one.
+    if (plan.waitsFor !== '' && isStorageName(basename(device))) continue
     const place = `<source dev='${escapeXml(device)}'/><target dev='${target}' bus='${bus}'/>`
     const xml = `<disk type='block' device='disk'>${place}</disk>`
     if (bus !== 'sata') return { ...plan, step: { type: 'Unplug', device, xml } }

@@ -1,7 +1,8 @@
 /** The VM driver: runs the node's VMs with libvirt. */
 
-import { VM_TUNING } from '@keelson/shared/node-items'
+import { DISK_COPY_CAPABILITY, VM_TUNING } from '@keelson/shared/node-items'
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
+import { isDiskCopyStep, performDiskCopy } from './disk-copy/index.ts'
 import { inspectVm, type SharedDomainSettings, type TrackedVm, type VmStep } from './inspect.ts'
 import type { ExpectedVm } from './migration/index.ts'
 import { createLibvirtMonitor } from './monitor.ts'
@@ -65,6 +66,7 @@ export function createVmDriver(
     repeatsSteps: true,
     capabilities: () => [
       ...(hypervisor.isAvailable ? ['machine'] : []),
+      DISK_COPY_CAPABILITY,
       LIVE_MIGRATION_CAPABILITY,
       PAUSE_CAPABILITY,
       WATCHDOG_CAPABILITY,
@@ -94,7 +96,9 @@ export function createVmDriver(
       return inspectVm(vms.get(uid)!, places, services, signal)
     },
     perform: ({ action, situation }, { signal }) =>
-      performStep(action, situation, services, signal),
+      isDiskCopyStep(action)
+        ? performDiskCopy(action, situation, services, signal)
+        : performStep(action, situation, services, signal),
     quiesce: (volumes) => freezer.hold(writersOf(volumes)),
     pause(volumes, leaseMs) {
       const { exclusive: run, log, signal, wake: onNews } = context

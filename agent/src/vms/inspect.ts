@@ -1,7 +1,9 @@
 /** Gathers a VM's current state and passes it to the planner. */
+
 import type { Logger } from '@keelson/shared/logging'
 import type { ItemReport, VmBinding } from '@keelson/shared/node-items'
 import type { ItemPlan } from '../reconcile/index.ts'
+import { diskCopyStatusOf, planDiskCopy, readCopyPercent } from './disk-copy/index.ts'
 import { linkDisplay } from './display-link.ts'
 import type { Freezer } from './fs-freeze.ts'
 import {
@@ -58,12 +60,18 @@ export interface VmStep {
 const LOOK_MS = 600_000
 /** The same for a waiting VM, or one with a guest agent, which does not announce new addresses. */
 const ASK_MS = 120_000
+/** How often the progress of a disk copy is read. */
+const COPY_MS = 1_000
 /** A guest agent that has just come up knows no addresses yet. */
 const ADDRESSES_MS = 5_000
 /** A guest that has just arrived is asked nothing for so long: it has its pause to make up for. */
 const SETTLE_MS = 1_000
 /** Steps after which it fares as before. */
 const QUIET: ReadonlySet<VmAction['type']> = new Set([
+  'AbortDiskCopy',
+  'CompleteDiskCopy',
+  'EndDiskCopy',
+  'StartDiskCopy',
   'Define',
   'Depart',
   'Forget',
@@ -106,12 +114,24 @@ export async function inspectVm(
     planWatchdog(situation) ??
     planCrash(situation) ??
     planThaw(situation) ??
+    planDiskCopy(situation) ??
     planMigration(situation) ??
     planVm(situation)
   if (plan.step) {
     const step: VmStep = { type: plan.step.type, action: plan.step, situation }
     if (QUIET.has(step.type)) return { step }
     return { step, report: buildVmReport(plan, desired.spec, notes.startedAt, new Map()) }
+  }
+  const copy = diskCopyStatusOf(situation)
+  if (copy) {
+    // The guest may be paused, and its layout may name the other copy, so neither is read.
+    const percent = copy.percent ?? (await readCopyPercent(situation, options.libvirt, signal))
+    const { status, ...report } = buildVmReport(plan, desired.spec, notes.startedAt, new Map())
+    const addresses = item.report?.status.addresses
+    return {
+      report: { ...report, status: { ...status, addresses, diskCopy: { ...copy, percent } } },
+      nextAt: now + COPY_MS,
+    }
   }
   const hasAgent = plan.state === 'Running' && seen?.hasAgent === true
   // A frozen guest does not answer, so it keeps its last report.

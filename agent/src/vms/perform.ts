@@ -1,4 +1,5 @@
 /** Performs a VM's planned steps. It makes no decisions, and is safe to repeat. */
+
 import { mkdir, rm } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -6,13 +7,14 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import { seedPath } from './cloud-init/index.ts'
+import { removeStaleNode } from './device-node.ts'
 import { describeDiskFault } from './disks.ts'
 import { LONG_RUN_MS } from './exits.ts'
 import type { FirmwareStateStore } from './firmware-state.ts'
 import type { DomainPowerState, Libvirt } from './libvirt/index.ts'
 import type { OutgoingMigrations } from './migration/index.ts'
 import { wasOomKilled } from './oom.ts'
-import type { VmAction, VmPlanInput } from './plan-context.ts'
+import type { DiskCopyStep, VmAction, VmPlanInput } from './plan-context.ts'
 import type { VmSwitchPorts } from './ports.ts'
 import { findQemuProcess } from './process.ts'
 import type { VmRecordStore, VmRunRecord } from './records.ts'
@@ -38,7 +40,7 @@ const NO_THAW = /guest-fsfreeze-thaw has (been disabled|not been found)/
 
 /** Carries out a step of the plan for `situation`. Raises what is against it. */
 export async function performStep(
-  step: VmAction,
+  step: Exclude<VmAction, DiskCopyStep>,
   { bootId, firmwareStamp = '', host, isDeleted, notes, right, seen, uid, wanted }: VmPlanInput,
   { clock, departures, firmware, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
   signal: AbortSignal,
@@ -53,6 +55,7 @@ export async function performStep(
       starts,
       ends: notes.ends ?? 0,
       ...(pid && { pid }),
+      ...(notes.diskCopy && { diskCopy: notes.diskCopy }),
       ...frozen,
     })
   }
@@ -157,6 +160,8 @@ export async function performStep(
       throw new KeelsonError('UNAVAILABLE', describeDiskFault(after, wanted?.disks ?? [], host))
     }
     case 'Plug':
+      await removeStaleNode(uid, step.device, sysroot)
+      return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
     case 'AddMemory':
       return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
     case 'Unplug': {

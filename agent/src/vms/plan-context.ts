@@ -57,6 +57,11 @@ export interface VmPlanInput {
   readonly firmwareStamp?: string | undefined
 }
 
+/** A step of a live storage migration. */
+export interface DiskCopyStep {
+  readonly type: 'StartDiskCopy' | 'CompleteDiskCopy' | 'AbortDiskCopy' | 'EndDiskCopy'
+}
+
 /** One idempotent change to a VM. */
 export type VmAction =
   | { readonly type: 'Define'; readonly xml: string }
@@ -65,6 +70,7 @@ export type VmAction =
   /** Powers the VM off, because this node may no longer run it. */
   | { readonly type: 'Abandon'; readonly why: string }
   | DiskStep
+  | DiskCopyStep
   | HotplugStep
   /** Migrates the VM to another node, which takes a while. */
   | { readonly type: 'Depart'; readonly peer: PeerEndpoint; readonly id: string }

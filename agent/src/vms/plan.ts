@@ -1,5 +1,7 @@
 /** Plans a VM's next step toward its desired state, and its status. Pure. */
 
+import { basename } from 'node:path'
+import { isStorageName } from '@keelson/shared/model'
 import type { VmLayout, VmState } from '@keelson/shared/node-items'
 import { describeDiskFault, planDisks } from './disks.ts'
 import { createExitRecord, restartBackoffMs, statusWithoutRestart } from './exits.ts'
@@ -28,7 +30,7 @@ export function planVm(situation: VmPlanInput): VmPlan {
     return { phase: 'Failed', state: 'Failed', message }
   }
   const { mark, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, situation), host)
-  if (seen?.mark?.definition !== mark.definition) {
+  if (seen?.mark?.definition !== mark.definition || wouldStartOnOtherCopy(seen, wanted)) {
     const state = seen && seen.power.is !== 'Off' ? 'Running' : 'Starting'
     return { ...pending(wanted.isRunning ? state : 'Stopped', ''), step: { type: 'Define', xml } }
   }
@@ -37,6 +39,12 @@ export function planVm(situation: VmPlanInput): VmPlan {
   if (!wanted.isRunning || isOfEarlierStart(situation))
     return planStop(situation, wanted.stopSeconds)
   return planRun(situation, wanted, seen, mark.compute)
+}
+
+/** A block copy rewrites the disk in the definition, even if its migration fails afterwards. */
+function wouldStartOnOtherCopy({ disks, power }: ObservedDomain, wanted: VmSpec): boolean {
+  const copies = disks.map(({ device }) => basename(device)).filter(isStorageName)
+  return power.is === 'Off' && copies.some((name) => !volumesOf(wanted).includes(name))
 }
 
 /** Powers off a guest that KVM has stopped, after which its run policy applies. */

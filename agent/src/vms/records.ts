@@ -7,6 +7,20 @@ import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import type { PeerEndpoint } from '../connection/peers/index.ts'
 
+/** A disk copy that was started. It stays until the guest runs on the copy that counts. */
+export interface DiskCopyRecord {
+  readonly id: string
+  readonly source: string
+  readonly target: string
+  /** QEMU has had the job, so its absence is a failure. */
+  readonly isStarted?: boolean
+  /** The agent has paused the guest for the switch. */
+  readonly isPaused?: boolean
+  /** The target durably has all of the guest's writes. */
+  readonly isComplete?: boolean
+  readonly error?: string
+}
+
 /** The record of one VM. Times are epoch milliseconds. */
 export interface VmRunRecord {
   /** The node's boot ID when the VM last ran. */
@@ -21,6 +35,7 @@ export interface VmRunRecord {
   readonly isPaused?: boolean
   /** Where its TPM and UEFI are kept, and their stamp when they were written there last. */
   readonly firmware?: { readonly volume: string; readonly stamp: string }
+  readonly diskCopy?: DiskCopyRecord | undefined
   /** The process that it is. */
   readonly pid?: number
   /** How it ended by itself, until it starts again. */

@@ -2,7 +2,13 @@
  * The VM driver of simulated nodes, which runs no guests. VMs are validated as on a real node, and
  * wait for their volumes.
  */
-import { type ItemReport, VM_TUNING, type VmState } from '@keelson/shared/node-items'
+import {
+  DISK_COPY_CAPABILITY,
+  type DiskCopyStatus,
+  type ItemReport,
+  VM_TUNING,
+  type VmState,
+} from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
 import { type DesiredVm, readDesiredVm, specOf, volumesOf } from './spec.ts'
@@ -74,7 +80,15 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       guest.startedAt ??= clock.now()
       const { startedAt } = guest
       const generation = spec?.generation
-      return { phase: 'Ready', message, status: { state, startedAt, generation, addresses: [] } }
+      const diskCopy: DiskCopyStatus | undefined = spec?.diskCopy && {
+        id: spec.diskCopy.id,
+        state: spec.diskCopy.isSwitching ? 'Complete' : 'Mirrored',
+      }
+      return {
+        phase: 'Ready',
+        message,
+        status: { state, startedAt, generation, diskCopy, addresses: [] },
+      }
     }
     const unusable = isWaiting(guest) ? findUnusableVolume(guest) : undefined
     if (order?.role === 'Arrives') {
@@ -99,6 +113,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     // Simulated guests do not write, so a partitioned node has nothing to stop.
     capabilities: () => [
       'machine',
+      DISK_COPY_CAPABILITY,
       LIVE_MIGRATION_CAPABILITY,
       PAUSE_CAPABILITY,
       TPM_CAPABILITY,

@@ -28,8 +28,12 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
     title: 'Migrate',
     done: 'started',
     method: 'MoveVirtualMachine',
-    commandOf: ({ meta }, { restart, to }) =>
-      cli('vm migrate', [meta.name], { to, 'allow-restart': restart === 'yes' }),
+    commandOf: ({ meta }, { disks, restart, to }) =>
+      cli('vm migrate', [meta.name], {
+        to,
+        'allow-restart': restart === 'yes',
+        'with-local-disks': disks === 'yes',
+      }),
     fieldsOf: () => [
       {
         name: 'to',
@@ -37,10 +41,17 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
         kind: 'host',
         hint: 'Leave empty to let the scheduler choose.',
       },
+      { name: 'disks', label: 'Copy single-replica disks to the target', kind: 'flag' },
       { name: 'restart', label: 'Restart the VM if live migration is not possible', kind: 'flag' },
     ],
-    async run({ meta, status }, { restart, to = '' }, dryRun) {
-      const question = { name: meta.name, toNode: to, allowRestart: restart === 'yes', dryRun }
+    async run({ meta, status }, { disks, restart, to = '' }, dryRun) {
+      const question = {
+        name: meta.name,
+        toNode: to,
+        allowRestart: restart === 'yes',
+        withLocalDisks: disks === 'yes',
+        dryRun,
+      }
       const { placementReport, virtualMachine } = await callApi(moveVirtualMachine, question)
       const target = virtualMachine?.status.targetNode || virtualMachine?.status.node
       return placementReport?.summary || `from ${status.node || 'no node'} to ${target}`

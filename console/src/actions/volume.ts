@@ -17,6 +17,7 @@ import {
   createSnapshot,
   deleteVolume,
   detachVolume,
+  migrateVolume,
   moveReplica,
   removeReplica,
   resizeVolume,
@@ -24,7 +25,7 @@ import {
   verifyVolume,
 } from '@keelson/shared/web'
 import { bytes, countWithNoun } from '../format.ts'
-import { cli } from '../forms/index.ts'
+import { cli, useClassOptions } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
 import { IMAGE_FROM_VOLUME } from './image.ts'
 import { protectionActions } from './protection.ts'
@@ -109,6 +110,57 @@ const move: Action<Volume> = {
     }
     const { placementReport } = await callApi(moveReplica, question)
     return place(placementReport, `away from ${from}`)
+  },
+}
+
+const migrate: Action<Volume> = {
+  title: 'Change storage',
+  done: 'is being migrated',
+  method: 'MigrateVolume',
+  commandOf: ({ meta }, { leave, pool, replicas, storageClass }) =>
+    cli('volume migrate', [meta.name], {
+      class: storageClass,
+      pool,
+      replicas,
+      'leave-snapshots': leave === 'yes',
+    }),
+  fieldsOf: () => [
+    {
+      name: 'storageClass',
+      label: 'Storage class',
+      kind: 'choice',
+      useOptions: useClassOptions,
+      placeholder: 'Unchanged',
+    },
+    {
+      name: 'pool',
+      label: 'Pool',
+      kind: 'text',
+      hint: 'Leave empty to keep it, or to follow a new class.',
+    },
+    {
+      name: 'replicas',
+      label: 'Replicas',
+      kind: 'number',
+      hint: 'Leave empty to keep the count, or to follow a new class.',
+    },
+    {
+      name: 'leave',
+      label: 'Leave snapshots in the old pool, and delete scheduled ones',
+      kind: 'flag',
+    },
+  ],
+  async run({ meta }, { leave, pool = '', replicas, storageClass = '' }, dryRun) {
+    const request = {
+      volume: meta.name,
+      storageClass,
+      pool,
+      replicas: Number(replicas ?? 0),
+      leaveSnapshots: leave === 'yes',
+      dryRun,
+    }
+    const { summary, warnings } = await callApi(migrateVolume, request)
+    return [summary, ...warnings].join('; ')
   },
 }
 
@@ -232,6 +284,7 @@ export const VOLUME_ACTIONS: readonly Action<Volume>[] = [
   GROW_VOLUME,
   move,
   remove,
+  migrate,
   addCopy,
   removeCopy,
   attach,

@@ -30,6 +30,7 @@ import { transitEncryption } from './networks/transit-encryption/index.ts'
 import { storageClass } from './storage/class/index.ts'
 import { disk } from './storage/disk/index.ts'
 import { image } from './storage/image/index.ts'
+import { volumeMigrationKind } from './storage/migration/index.ts'
 import { pool } from './storage/pool/index.ts'
 import { replica } from './storage/replica/index.ts'
 import { replication } from './storage/replication/index.ts'
@@ -55,6 +56,7 @@ export const KINDS = [
   volume,
   image,
   volumeExport,
+  volumeMigrationKind,
   replica,
   replication,
   setting,

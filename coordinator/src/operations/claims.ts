@@ -25,7 +25,8 @@ export function claimsOn(state: StateView, subject: string): readonly HeldClaim[
   const prefix = `${kindOfSubject(subject)}/`
   const held: HeldClaim[] = []
   for (const operation of [...state.runningOperations(), ...ended]) {
-    if (operation.subject !== subject && operation.subject.startsWith(prefix)) continue
+    const isSibling = operation.subject !== subject && operation.subject.startsWith(prefix)
+    if (isSibling && !types[operation.kind].claimsOwnKind) continue
     const record = recordOfOperation(state, operation)
     for (const claim of record ? types[operation.kind].claims(record, state) : [])
       if (claim.subject === subject) held.push({ ...claim, operation })

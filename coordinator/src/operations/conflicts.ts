@@ -22,6 +22,8 @@ export type Intent =
   | 'open'
   /** Start a VM that has the volume as a disk. */
   | 'start-vm'
+  /** Make the volume a disk of another VM. */
+  | 'add-disk'
   | 'migrate'
   /** Start, stop or restart a guest without changing its run policy. */
   | 'power'
@@ -48,6 +50,18 @@ const TABLE = {
   // Volumes
   moving: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker'] },
   'moving-offline': { refuses: ['open'] },
+  'migrating-storage': {
+    refuses: [
+      ...REPLICA_CHANGES,
+      ...DATA_OPERATIONS,
+      'add-tiebreaker',
+      'attach',
+      'detach',
+      'start-vm',
+      'add-disk',
+      'delete',
+    ],
+  },
   'adding-replica': { refuses: [...REPLICA_CHANGES, 'rollback', 'verify'] },
   populating: { refuses: ['add-replica', 'move-replica', 'heal', 'rollback', 'verify'] },
   restoring: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'update'] },
@@ -75,6 +89,8 @@ const TABLE = {
   verifying: { refuses: [], yieldsTo: [...REPLICA_CHANGES, 'resize', 'rollback'] },
   exporting: { refuses: ['export'], yieldsTo: ['move-replica'] },
   // VMs
+  'copying-disk': { refuses: ['migrate', 'rollback', 'snapshot'] },
+  'switching-disk': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'power'] },
   migrating: { refuses: ['migrate', 'rollback', 'snapshot', 'resize', 'power'] },
   'rolling-back-vm': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'delete'] },
   'preparing-boot-disk': { refuses: ['rollback', 'delete'] },

@@ -66,6 +66,8 @@ export interface OperationType<T, Stage extends string = string> {
   readonly stages: Readonly<Record<Stage, { readonly [Next in Stage | OperationEnd]?: Step<T> }>>
   /** Among the objects of its subject's kind, an operation may claim only the subject. */
   claims(record: T, state: StateView): readonly Claim[]
+  /** Lifts that restriction, at the cost of a lookup for each request on that kind. */
+  readonly claimsOwnKind?: true
   /** Everything that the stage waits for, the most informative first. */
   waitingFor(state: StateView, record: T): readonly Wait[]
   readonly onNodeLost: Readonly<Record<Stage, NodeLossHandler<T>>>

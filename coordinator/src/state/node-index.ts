@@ -148,12 +148,14 @@ function indexOf(kept: Kept): WritableNodeIndex {
     const { name } = volume.meta
     const uid = contentUidOf(volume)
     if (sign > 0) volumeByUid.set(uid, name)
-    else volumeByUid.delete(uid)
+    // A storage migration swaps the content of two records in one transaction.
+    else if (volumeByUid.get(uid) === name) volumeByUid.delete(uid)
     for (const replica of volume.status.replicas) {
       volumesOn.update(replica.node, name, sign)
       if (replica.staleContentUid !== undefined) {
         if (sign > 0) volumeByUid.set(replica.staleContentUid, name)
-        else volumeByUid.delete(replica.staleContentUid)
+        else if (volumeByUid.get(replica.staleContentUid) === name)
+          volumeByUid.delete(replica.staleContentUid)
       }
       if (replica.role === 'Diskful') {
         const promisedBytes = volume.spec.sizeBytes

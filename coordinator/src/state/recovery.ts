@@ -79,6 +79,14 @@ export interface VmRecord extends VirtualMachine {
   /** What its running guest is tied to. It differs from the reservation until the next start. */
   readonly binding?: VmBinding & { readonly node: string }
   readonly guestCpu?: GuestCpu
+  /** Set while its migration is still moving local disks to the target. */
+  readonly diskMoves?: {
+    readonly bandwidthBytesPerSecond: number
+    /** The storage migration that was started last. */
+    readonly operation?: string
+    /** Why the next one could not start. */
+    readonly error?: string
+  }
   /** The version of its virtual hardware; absent for version 1. */
   readonly hardwareVersion?: number
   /** How often one of its volumes was rolled back. */

@@ -89,7 +89,12 @@ export const NEW_IN_SCHEMA_21: NewFeatures = {
     return status.suspension && 'suspended tenant'
   },
   operation: ({ kind }) =>
-    kind === 'VirtualMachineImport' ? 'VM import from a server' : undefined,
-  virtualMachine: ({ bootChange, status }) =>
-    (bootChange ?? status.rescue) && 'reinstall or rescue',
+    kind === 'VirtualMachineImport' || kind === 'VolumeMigration'
+      ? `operation of the kind ${kind}`
+      : undefined,
+  volume: ({ status }) => (status.migration ?? status.storageName) && 'storage migration',
+  virtualMachine({ bootChange, diskMoves, status }) {
+    if (diskMoves) return 'migration with local disks'
+    return (bootChange ?? status.rescue) && 'reinstall or rescue'
+  },
 }

@@ -41,6 +41,7 @@ export const COPY_RULES = {
     hardwareVersion: ['keep', 'keep', 'keep', 'renew'],
     deviceAddresses: RENEW,
     binding: RENEW,
+    diskMoves: DROP,
     guestCpu: RENEW,
     recovery: DROP,
     relocation: RENEW,

@@ -227,6 +227,11 @@ export const moveReplica: Method<{ readonly volume?: string; readonly fromNode?:
   answer: () => MoveReplicaResponseShape,
 }
 
+export const migrateVolume: Method<{ readonly volume?: string; readonly storageClass?: string; readonly pool?: string; readonly replicas?: number; readonly encrypted?: boolean; readonly nodes?: readonly string[]; readonly bandwidthBytesPerSecond?: number; readonly leaveSnapshots?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string }, MigrateVolumeResponse> = {
+  path: '/keelson.v1.VolumeService/MigrateVolume',
+  answer: () => MigrateVolumeResponseShape,
+}
+
 export const deleteVolume: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteVolumeResponse> = {
   path: '/keelson.v1.VolumeService/DeleteVolume',
   answer: () => DeleteVolumeResponseShape,
@@ -397,7 +402,7 @@ export const powerVirtualMachine: Method<{ readonly name?: string; readonly acti
   answer: () => PowerVirtualMachineResponseShape,
 }
 
-export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string }, MoveVirtualMachineResponse> = {
+export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string; readonly withLocalDisks?: boolean; readonly diskBandwidthBytesPerSecond?: number }, MoveVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/MoveVirtualMachine',
   answer: () => MoveVirtualMachineResponseShape,
 }
@@ -1582,6 +1587,13 @@ export interface MoveReplicaResponse {
   readonly volume?: model.Volume
   readonly operation: string
   readonly placementReport?: model.PlacementReport
+}
+
+export interface MigrateVolumeResponse {
+  readonly volume?: model.Volume
+  readonly operation: string
+  readonly summary: string
+  readonly warnings: readonly string[]
 }
 
 export interface DeleteVolumeResponse {
@@ -3967,6 +3979,13 @@ const MoveReplicaResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   operation: '',
   placementReport: { maybe: () => PlacementReportShape },
+}
+
+const MigrateVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  operation: '',
+  summary: '',
+  warnings: [''],
 }
 
 const DeleteVolumeResponseShape: Shape = {

@@ -34,10 +34,29 @@ const RESERVED_FOR_DRBD = /^(all|global|minor-\d+)$/
  * INVALID_ARGUMENT.
  */
 export function checkNewVolumeName(name: string): void {
+  if (isStorageName(name))
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `the name "${name}" is reserved for migrated volumes`,
+    )
   if (!RESERVED_FOR_DRBD.test(name)) return
   throw new KeelsonError('INVALID_ARGUMENT', `the volume name "${name}" is reserved`, {
     details: ['the DRBD tools reserve "all", "global" and "minor-<number>"'],
   })
+}
+
+/** The names that a storage migration with this UID gives to what it creates. */
+export function migrationNames(uid: string): {
+  readonly storageName: string
+  readonly temporaryVolume: string
+} {
+  const id = uid.slice(0, 8) + uid.slice(-8)
+  return { storageName: `migrated-${id}`, temporaryVolume: `migration-${id}` }
+}
+
+/** Whether it is the name of a migrated volume's storage. */
+export function isStorageName(name: string): boolean {
+  return /^migrated-[\da-f]{16}$/.test(name)
 }
 
 /** A host name as a node's name: "Rack1_N2.example" is "rack1-n2-example"; may be empty. */

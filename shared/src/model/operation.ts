@@ -17,6 +17,7 @@ export const OPERATION_KINDS = Object.keys({
   ReplicaAdd: 0,
   VolumeVerify: 0,
   VolumeMove: 0,
+  VolumeMigration: 0,
   VolumeRollback: 0,
   Rebalance: 0,
   NodeDrain: 0,

@@ -44,5 +44,6 @@ export {
   type VmLayout,
   type VmState,
 } from './vm.ts'
+export { DISK_COPY_CAPABILITY, type DiskCopyOrder, type DiskCopyStatus } from './volume-copy.ts'
 export { IMPORT_CHUNK } from './volume-import.ts'
 export { mtuInsideWireguard, WIREGUARD_PORT } from './wireguard.ts'

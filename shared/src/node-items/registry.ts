@@ -2,6 +2,7 @@
  * Lists the schemas of all node items (the VMs, networks and other non-storage entries in a node's
  * desired state), and derives their TypeScript types.
  */
+
 import type * as v from 'valibot'
 import type { ItemPhase } from '../model/index.ts'
 import { backupJob } from './backup-job.ts'
@@ -13,6 +14,7 @@ import { port } from './port.ts'
 import { router } from './router.ts'
 import { securityGroup } from './security-group.ts'
 import { vmItemSchemas } from './vm.ts'
+import { volumeCopy } from './volume-copy.ts'
 import { volumeExport } from './volume-export.ts'
 import { volumeImport } from './volume-import.ts'
 import { wireguard } from './wireguard.ts'
@@ -43,6 +45,7 @@ export const ITEMS = {
   port,
   router,
   securityGroup,
+  volumeCopy,
   volumeExport,
   volumeImport,
   wireguard,

@@ -2,9 +2,11 @@
  * Defines the schemas of a libvirt VM in a node's desired state and status reports. Its strings end
  * up in paths and XML.
  */
+
 import * as v from 'valibot'
 import { type Infer, integer, text } from './fields.ts'
 import { migrationOrder } from './migration.ts'
+import { diskCopyOrder, diskCopyStatus } from './volume-copy.ts'
 
 /** XML cannot represent most control characters. */
 const label = text('name', /^\P{Cc}{1,253}$/u)
@@ -91,6 +93,7 @@ const spec = v.object({
   isHeadless: v.optional(v.boolean()),
   /** From version 2, vCPUs are sockets and virtio-net has several queues. Default: 1. */
   hardwareVersion: v.optional(integer(1)),
+  diskCopy: v.optional(diskCopyOrder),
   generationId: v.optional(text('UUID', /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)),
   layout: v.optional(layout),
   move: v.optional(migrationOrder),
@@ -125,6 +128,7 @@ const status = v.object({
   gaveUp: v.optional(v.string()),
   /** Why the agents relay the current migration; absent if QEMU sends the memory directly. */
   relayReason: v.optional(v.string()),
+  diskCopy: v.optional(diskCopyStatus),
   /** The spec's generation, once it is fully applied. */
   generation: v.optional(integer(0)),
   layout: v.optional(layout),

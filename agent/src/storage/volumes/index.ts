@@ -1,4 +1,5 @@
 /** Reconciles pools, replicas and snapshots: the pure planner, its executor and their loop. */
+export * from './aliases.ts'
 export * from './disk-tasks.ts'
 export * from './executor.ts'
 export * from './io-suspension.ts'

@@ -33,6 +33,7 @@ export function createNodeStorage(
       // The initial sync also promotes the device, but only briefly.
       const isPrimary = replica.replication?.primary && seen.replication?.role === 'Primary'
       if (replica.replication && !isPrimary) return undefined
+      if (replica.offline) return (seen.devicePath === '' && seen.kernelDevice) || undefined
       return seen.devicePath || undefined
     },
   }

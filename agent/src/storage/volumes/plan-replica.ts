@@ -161,6 +161,16 @@ function planExisting(
   const { devicePath, kernelDevice = '', sizeBytes, allocatedBytes } = volume
   const base = { ...minimalReplicaPlan(wanted, 'Ready', ''), item: replicaItemKey(wanted) }
   const seen = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
+  if (wanted.offline) {
+    if (!volume.ready && kernelDevice !== '')
+      return { ...base, observed: { ...seen, devicePath: '', message: 'offline for a migration' } }
+    const step = ensure(wanted, pool, 'it is being migrated', false)
+    return {
+      ...base,
+      observed: seen,
+      step: { ...step, volume: { ...step.volume, unlinked: true } },
+    }
+  }
   if (!volume.ready)
     return {
       ...base,

@@ -23,6 +23,8 @@ export interface ObservedVmDisk extends DomainDisk {
   /** As the guest sees it. */
   readonly sizeBytes: number | undefined
   readonly limits?: VmDiskSpec['limits']
+  /** The state of its block copy job, if it has one. */
+  readonly mirror?: 'Copying' | 'Ready' | undefined
 }
 
 /** A network card. */
@@ -129,7 +131,7 @@ export function parseDomain(
     const iops = Number(textAt(disk, 'iotune/total_iops_sec'))
     const bytesPerSecond = Number(textAt(disk, 'iotune/total_bytes_sec'))
     const limits = iops + bytesPerSecond > 0 ? { iops, bytesPerSecond } : undefined
-    return { device, target, bus, sizeBytes: sizes.get(target), limits }
+    return { device, target, bus, sizeBytes: sizes.get(target), limits, mirror: mirrorOf(disk) }
   })
   const cards = cardsOf(live)
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
@@ -151,6 +153,11 @@ export function parseDomain(
         attributes.name === 'org.qemu.guest_agent.0' && attributes.state === 'connected',
     ),
   }
+}
+
+function mirrorOf(disk: XmlElement): ObservedVmDisk['mirror'] {
+  if (attributeAt(disk, 'mirror', 'job') !== 'copy') return undefined
+  return attributeAt(disk, 'mirror', 'ready') === 'yes' ? 'Ready' : 'Copying'
 }
 
 function cardsOf(domain: XmlElement): readonly ObservedVmNic[] {

@@ -1,9 +1,11 @@
 /** `keelson pool`: manage storage pools. */
+
 import { defineNoun, metricsVerb, nodeScopedAddress } from '../../noun/index.ts'
 import { checkLostResourceFlags, lostResourceFlags, text } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { recoveryKey, unlock } from './encryption.ts'
 import { poolKind, poolProblems } from './kind.ts'
+import { migrate } from './migrate.ts'
 import { restore } from './restore.ts'
 import { waitForPool } from './wait.ts'
 
@@ -48,5 +50,12 @@ export const pool = defineNoun(
     // A file neither destroys what is on disks nor closes a pool.
     manifest: { ignores: () => ['wipe', 'cordoned'] },
   },
-  [create, metricsVerb({ kind: poolKind, example: 'n1/local' }), restore, recoveryKey, unlock],
+  [
+    create,
+    metricsVerb({ kind: poolKind, example: 'n1/local' }),
+    migrate,
+    restore,
+    recoveryKey,
+    unlock,
+  ],
 )

@@ -2,7 +2,15 @@
 import { MoveVirtualMachineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { duration } from '../../output/index.ts'
 import { requireResponseField, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutationFlags, text, toggle, waitFlags } from '../../verb/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutationFlags,
+  sizeBytes,
+  text,
+  toggle,
+  waitFlags,
+} from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { placementView } from '../volume/index.ts'
 import { vmKind } from './kind.ts'
@@ -20,6 +28,8 @@ export const move = defineVerb({
   flags: {
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     allowRestart: toggle('allow a shutdown and restart if live migration is not possible'),
+    withLocalDisks: toggle('copy its single-replica disks to the target first (needs DRBD 9)'),
+    diskBandwidth: sizeBytes('limit of those copies in bytes per second, such as 100MiB'),
     ...mutationFlags,
     ...waitFlags,
   },
@@ -27,13 +37,21 @@ export const move = defineVerb({
     'vm move web',
     'vm move web --to n4 --dry-run',
     'vm move web --to n4 --allow-restart',
+    'vm move web --with-local-disks',
     'vm move web --no-wait',
   ],
   async run({ args: { name }, flags, session }) {
     const { allowRestart, dryRun, to = '' } = flags
     const client = await session.client()
     const { getVirtualMachine, moveVirtualMachine } = VirtualMachineServiceService
-    const request = { name, toNode: to, allowRestart, dryRun }
+    const request = {
+      name,
+      toNode: to,
+      allowRestart,
+      withLocalDisks: flags.withLocalDisks,
+      diskBandwidthBytesPerSecond: BigInt(flags.diskBandwidth ?? 0),
+      dryRun,
+    }
     const response = await client.call(moveVirtualMachine, request)
     const json = MoveVirtualMachineResponse.toJSON(response)
     const report = response.placementReport

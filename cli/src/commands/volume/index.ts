@@ -1,4 +1,5 @@
 /** `keelson volume`: create, inspect, attach, resize, clone, move, repair and delete volumes. */
+
 import { VolumeServiceService } from '@keelson/shared/api'
 import { defineNoun, metricsVerb, protectionVerbs } from '../../noun/index.ts'
 import { attach, detach } from './attach.ts'
@@ -6,6 +7,7 @@ import { clone } from './clone.ts'
 import { create } from './create.ts'
 import { volumeDefinition } from './definition.ts'
 import { exportVolume } from './export.ts'
+import { migrate } from './migrate.ts'
 import { move } from './move.ts'
 import { replica } from './replica/index.ts'
 import { resize } from './resize.ts'
@@ -17,6 +19,7 @@ import { watch } from './watch.ts'
 export { copyFlags, copyRequestFields } from './copy-flags.ts'
 export { volumeKind } from './kind.ts'
 export { snapshotManifest, volumeReady } from './manifest.ts'
+export { migrationFlags } from './migrate.ts'
 export { placementView } from './placement.ts'
 export { waitForVolume } from './wait.ts'
 
@@ -31,6 +34,7 @@ export const volume = defineNoun('manage block volumes and their replicas', volu
   clone,
   exportVolume,
   move,
+  migrate,
   replica,
   resync,
   verify,

@@ -1,4 +1,5 @@
 /** The gRPC handlers of VolumeService. */
+
 import type { CreateVolumeRequest, VolumeServiceService } from '@keelson/shared/api'
 import { int64, placementReportCodec, required, volumeSpecCodec } from '@keelson/shared/codec'
 import { CODES, KeelsonError } from '@keelson/shared/errors'
@@ -13,6 +14,7 @@ import {
   volumes,
 } from '../../kinds/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
+import { readCopyLimit } from '../copy-limit.ts'
 import { authorizeMutation, type MutationContext } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -114,6 +116,23 @@ function replicaHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeSer
         volume: presentCommitted(term, volumes, request.volume, committed),
         operation: operationOf(committed, request),
         placementReport: reportOf(committed),
+      }
+    },
+
+    async migrateVolume(request, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      const bandwidthBytesPerSecond = readCopyLimit(
+        request.bandwidthBytesPerSecond,
+        'bandwidth_bytes_per_second',
+      )
+      const busy = await whyVolumeBusy(term, request.volume)
+      const committed = await submit('MigrateVolume', { ...request, bandwidthBytesPerSecond, busy })
+      const [summary = '', ...warnings] = committed.outcome.notes ?? []
+      return {
+        volume: presentCommitted(term, volumes, request.volume, committed),
+        operation: operationOf(committed, request),
+        summary,
+        warnings,
       }
     },
 

@@ -35,6 +35,7 @@ import {
 } from '../../kinds/index.ts'
 import { nodeOfUnmanaged } from '../../state/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
+import { readCopyLimit } from '../copy-limit.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
@@ -98,16 +99,7 @@ export function virtualMachineHandlers(
       return { virtualMachine: presentCommitted(term, virtualMachines, name, committed) }
     },
 
-    async moveVirtualMachine(request, context) {
-      const { submit, term } = authorizeMutation(current, context)
-      const committed = await submit('MoveVirtualMachine', request)
-      const { operation = '' } = committed.outcome
-      return {
-        virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
-        operation: request.dryRun ? '' : operation,
-        placementReport: reportOf(committed),
-      }
-    },
+    ...migrationHandlers(current),
 
     async protectVirtualMachine(request, context) {
       const { submit, term } = authorizeMutation(current, context)
@@ -147,6 +139,30 @@ export function virtualMachineHandlers(
       const told = gone ? undefined : required(engineReportCodec).read(report, 'report')
       await term.pipeline.submit(reportVirtualMachineCommand(term.admission, actor, name, told))
       return {}
+    },
+  }
+}
+
+function migrationHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof VirtualMachineServiceService> {
+  return {
+    async moveVirtualMachine(request, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      const diskBandwidthBytesPerSecond = readCopyLimit(
+        request.diskBandwidthBytesPerSecond,
+        'disk_bandwidth_bytes_per_second',
+      )
+      const committed = await submit('MoveVirtualMachine', {
+        ...request,
+        diskBandwidthBytesPerSecond,
+      })
+      const { operation = '' } = committed.outcome
+      return {
+        virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
+        operation: request.dryRun ? '' : operation,
+        placementReport: reportOf(committed),
+      }
     },
   }
 }

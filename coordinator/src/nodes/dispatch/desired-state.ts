@@ -1,4 +1,5 @@
 /** Derives a node's desired state from the cluster state. */
+
 import { assert } from '@keelson/shared/errors'
 import {
   contentUidOf,
@@ -13,6 +14,7 @@ import {
   isDiskful,
   type Replica,
   sourceOf,
+  storageNameOf,
   type Volume,
   wasCompleted,
   wasProvisioned,
@@ -138,9 +140,11 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
   const source = snapshot && hasSnapshotCopy(snapshot, replica) ? snapshot : undefined
   const replication = desiredReplication(state, volume, replica)
   const filesystem = filesystemOf(state, volume, replica)
+  const { migration, storageName, temporaryFor } = volume.status
+  const offline = migration?.stage === 'Copying' && !migration.vm && !replication
   return {
     volumeUid: replica.staleContentUid ?? contentUidOf(volume),
-    volume: flatName(volume.meta.name),
+    volume: storageNameOf(volume),
     poolUid: state.pools.get(poolId(replica.node, replica.pool))?.meta.uid ?? '',
     role: replica.role,
     sizeBytes: volume.spec.sizeBytes,
@@ -152,6 +156,8 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
     ...(replica.drbdPort !== undefined && { drbdPort: replica.drbdPort }),
     ...(replication && { replication }),
     ...(filesystem && { filesystem }),
+    ...(storageName && !temporaryFor && { alias: flatName(volume.meta.name) }),
+    ...(offline && { offline }),
   }
 }
 
@@ -165,6 +171,8 @@ function joinsOthers({ status }: Volume, { node, phase }: Replica): boolean {
 
 /** The node that initializes a new volume also creates its file system; an existing one is kept. */
 function filesystemOf(state: StateView, volume: Volume, replica: Replica) {
+  // A migrated volume has its data, whatever its new class says.
+  if (volume.status.storageName !== undefined) return undefined
   const filesystem = state.classes.get(volume.spec.storageClass)?.spec.filesystem
   if (!filesystem || sourceOf(volume) !== '' || volume.status.filesystem !== undefined)
     return undefined

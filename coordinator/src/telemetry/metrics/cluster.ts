@@ -306,6 +306,9 @@ function storageMetrics(state: StateView): readonly Metric[] {
 
 function resyncMetrics({ controllers, pipeline }: Term): readonly Metric[] {
   const transfers = runningTransfers(pipeline.state).length
+  const migrations = pipeline.state
+    .runningOperations()
+    .filter(({ kind }) => kind === 'VolumeMigration')
   const resyncs = controllers.resyncs()
   const remaining = resyncs.reduce((sum, { remainingBytes }) => sum + remainingBytes, 0)
   return [
@@ -315,6 +318,7 @@ function resyncMetrics({ controllers, pipeline }: Term): readonly Metric[] {
       counted(resyncs, ({ state }) => ({ state })),
     ),
     gauge('transfers', 'Running snapshot transfers and offline moves.', [{ value: transfers }]),
+    gauge('volume_migrations', 'Running storage migrations.', [{ value: migrations.length }]),
     gauge('resync_remaining_bytes', 'Bytes left to resync.', [{ value: remaining }]),
   ]
 }

@@ -2,6 +2,7 @@
  * Simulates agents' reports for tests of long-running operations. Unlike `convergedReport`, a
  * replica syncs only from a reachable, current peer.
  */
+
 import {
   type DesiredItem,
   type DesiredReplica,
@@ -11,7 +12,7 @@ import {
   type Replica,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { decodeItem } from '@keelson/shared/node-items'
+import { decodeItem, type ItemSpec } from '@keelson/shared/node-items'
 import { isOnline } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import type { StateView } from '../../state/index.ts'
@@ -52,7 +53,7 @@ function withDrbdState(
 ): ObservedReplica {
   if (!desired.replication || desired.intent === 'Absent') return item
   const { firstSync, parked, peers } = desired.replication
-  const { replicas } = state.volumes.get(desired.volume)!.status
+  const { replicas } = state.volumes.get(state.nodeIndex.volumeByUid(desired.volumeUid)!)!.status
   const replicaOn = (name: string): Replica => replicas.find((one) => one.node === name)!
   const own = replicaOn(node)
   const dataPeers = peers
@@ -92,6 +93,11 @@ function withResult(
     return { ...item, status: { format: 'raw', sizeBytes: 2 ** 20, written } }
   }
   if (kind === 'backupJob') return { ...item, status: { layers: [LAYER], repositories: 0 } }
+  const { diskCopy } = spec as ItemSpec<'machine'>
+  if (diskCopy) {
+    const copy = { id: diskCopy.id, state: diskCopy.isSwitching ? 'Complete' : 'Mirrored' }
+    return { ...item, status: { ...item.status, diskCopy: copy } }
+  }
   const vm = [...state.virtualMachines.values()].find(({ meta }) => meta.uid === uid)?.status
   if (vm?.targetNode !== node) return item
   const isShared = vm.disks.every(({ volume }) =>

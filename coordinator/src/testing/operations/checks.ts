@@ -26,7 +26,12 @@ export const keepsData: CommandCheck = (state, { type }) => {
       const after = state.volumes.get(before.meta.name)
       if (!after || after === before || after.status.phase === 'Deleting' || after.status.rollback)
         continue
-      if (contentUidOf(after) !== contentUidOf(before)) continue
+      if (contentUidOf(after) !== contentUidOf(before)) {
+        if (!before.status.migration) continue
+        expect(after.status.migration?.copyState, `${type} switches copies`).toBe('Complete')
+        expect(dataReplicas(after).filter(isUpToDate)).toHaveLength(after.spec.replicas)
+        continue
+      }
       const kept = dataReplicas(after).map(({ node }) => node)
       // A transferred copy is not the volume's data until the move switches over.
       const transferred = before.status.move?.offline && before.status.move.toNode

@@ -32,7 +32,8 @@ export interface Scenario {
 }
 
 const CAPABILITIES =
-  'file,drbd,kvm,image,machine,machine-watchdog,machine-move,backupJob,volumeExport,volumeImport'
+  'file,drbd,kvm,image,machine,machine-watchdog,machine-move,machine-disk-copy,' +
+  'backupJob,volumeCopy,volumeExport,volumeImport'
 const SNAPSHOT = 'snapshot create s --volume v'
 const ATTACH = 'volume attach v --node a'
 const MOVE = 'volume move v --from a --to d'
@@ -113,6 +114,11 @@ function importVm({ run, stamp }: ModelCluster): void {
   run('ImportVirtualMachine', 'imported', importRequest(stamp('imported-root').uid))
 }
 
+function migrateTo(...nodes: string[]): ScenarioStep {
+  return ({ run }) =>
+    run('MigrateVolume', 'v', { volume: 'v', nodes, replicas: nodes.length, leaveSnapshots: true })
+}
+
 function applyPlan({ decide, run, stamp }: ModelCluster): void {
   const { drain } = decide({
     type: 'DrainNode',
@@ -176,6 +182,11 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
       start: [MOVE],
     },
   ],
+  VolumeMigration: [
+    { start: [migrateTo('b', 'd')] },
+    { variant: 'live', prepare: VM, start: [migrateTo('a', 'd')] },
+    { layout: 'unreplicated', prepare: VM, start: [migrateTo('a', 'b', 'c')] },
+  ],
   VolumeRollback: inLayouts(['three nodes', 'three replicas', 'unreplicated'], {
     prepare: [SNAPSHOT],
     start: ['snapshot rollback s'],
@@ -199,7 +210,17 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
   PoolDrain: [
     { start: [({ run }) => run('DrainPool', 'p', { node: 'a', pool: 'p', concurrency: 0 })] },
   ],
-  VirtualMachineMove: [{ prepare: VM, start: ['vm move web --to b'] }],
+  VirtualMachineMove: [
+    { prepare: VM, start: ['vm move web --to b'] },
+    {
+      layout: 'unreplicated',
+      prepare: VM,
+      start: [
+        ({ run }) =>
+          run('MoveVirtualMachine', 'web', { name: 'web', toNode: 'b', withLocalDisks: true }),
+      ],
+    },
+  ],
   BackupCreate: [{ prepare: [createTarget], start: [createBackup] }],
   BackupVerify: [
     {

@@ -187,6 +187,8 @@ export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredRep
   drbdPort: to.optional(to.number),
   replication: to.optional(desiredReplicationCodec),
   filesystem: to.unless('', words.filesystem),
+  alias: to.optional(to.text),
+  offline: to.optional(to.bool),
 })
 
 export const desiredSnapshotCodec = to.record<pb.DesiredSnapshot, model.DesiredSnapshot>({

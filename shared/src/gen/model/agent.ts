@@ -340,6 +340,10 @@ export interface DesiredReplica {
   readonly replication?: DesiredReplication
   /** File system to make on it, once, while it is empty: "ext4" or "xfs"; empty for none. */
   readonly filesystem?: words.Filesystem
+  /** The volume's own name, if a storage migration has given its storage another one in `volume`. */
+  readonly alias?: string
+  /** An unreplicated volume is being copied, and has no device link meanwhile. */
+  readonly offline?: boolean
 }
 
 /** One snapshot on the host. */

@@ -1,6 +1,8 @@
 /** The types of volumes and replicas, and the rules that derive a volume's phase. */
+
 import type { DesiredTransfer } from '../../gen/model/agent.ts'
 import type * as contract from '../../gen/model/volume.ts'
+import { flatName } from '../scoped-names.ts'
 
 /** What a replica's present report does not show about its part in the quorum. */
 export type QuorumHistory =
@@ -39,9 +41,37 @@ export interface ReplicaMove extends contract.ReplicaMove {
   readonly awaitsDetach?: boolean
 }
 
+/** A storage migration in progress. The API shows only its operation. */
+export interface VolumeMigration {
+  readonly operation: string
+  readonly stage: 'Preparing' | 'Copying' | 'Switching' | 'Cleaning'
+  /** Holds the new replicas until the switch, and the old ones afterwards. */
+  readonly temporaryVolume: string
+  readonly targetStorageName: string
+  /** The volume's spec after the switch. */
+  readonly spec: contract.VolumeSpec
+  /** The node that copies. */
+  readonly node: string
+  /** The running VM whose disk is copied; absent for an offline copy. */
+  readonly vm?: string
+  /** The target of the VM migration that this is a part of; empty for none. */
+  readonly vmTargetNode: string
+  /** 0 for no limit. */
+  readonly bandwidthBytesPerSecond: number
+  /** As the node last reported. */
+  readonly copyState?: 'Copying' | 'Mirrored' | 'Complete'
+  readonly percent?: number
+  readonly error?: string
+}
+
 /** Where a volume is and how it fares. */
 export interface VolumeStatus extends contract.VolumeStatus {
   readonly move?: ReplicaMove
+  readonly migration?: VolumeMigration
+  /** See `storageNameOf`. */
+  readonly storageName?: string
+  /** The volume whose migration this one is the temporary volume of. */
+  readonly temporaryFor?: string
   /** Both ends of an interrupted move stayed in one failure domain; healing moves one away. */
   readonly crowdedNodes?: readonly string[]
   readonly replicas: readonly Replica[]
@@ -55,6 +85,14 @@ export interface Volume extends contract.Volume {
 /** Uid of the content its replicas have, or are to have. */
 export function contentUidOf({ meta, status }: Volume): string {
   return status.contentUid ?? meta.uid
+}
+
+/**
+ * The name of the volume's device link and DRBD resource. A migration changes it, because both
+ * copies exist on one node, and a DRBD resource that is in use cannot be renamed.
+ */
+export function storageNameOf({ meta, status }: Volume): string {
+  return status.storageName ?? flatName(meta.name)
 }
 
 /** Whether nodes still hold content that the volume's rollback discards. */

@@ -35,7 +35,7 @@ function sourceAt(state: StateView, subject: string): Source | undefined {
   if (vm?.diskImport || state.runningOperation('BackupRestore', subject)) return undefined
   const hasData = vm
     ? writableDisks(vm.spec).length > 0
-    : !isImageCopy(id) && !isScratchVolume(meta)
+    : !isImageCopy(id) && !isScratchVolume(meta) && !state.volumes.get(id)?.status.temporaryFor
   return hasData ? { kind, subject, meta } : undefined
 }
 

@@ -17,7 +17,12 @@ import { findNode, findPool } from '../../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../../storage/replica/busy.ts'
 import { snapshotsOn } from '../../storage/replica/snapshot-copies.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
-import { withoutAttachment, withStatus } from '../../storage/replica/volume-record.ts'
+import {
+  volumeSubject,
+  withoutAttachment,
+  withStatus,
+} from '../../storage/replica/volume-record.ts'
+import { localVolumesOf, needsDiskMoves, planDiskMoves } from '../../vms/vm/local-disks.ts'
 import { asMigrated } from '../../vms/vm/migration.ts'
 import { type DrainTarget, summarizeBlockers, workloadsOn } from '../rebalance/drain-target.ts'
 import { moveSubjectName } from '../rebalance/next-moves.ts'
@@ -79,7 +84,11 @@ export function whyDrainPlanStale(
   const trial = emptyingTrial(state, emptied, isEvicted)
   const things = workloadsOn(trial, emptied)
   const shown = new Set([...moves, ...blockers].map(({ subject }) => subject))
-  const others = things.filter((subject) => !shown.has(subject))
+  const takenAlong = moves.flatMap((move) => {
+    const vm = move.kind !== 'Replica' && trial.virtualMachines.get(moveSubjectName(move))
+    return vm && needsDiskMoves(trial, vm) ? localVolumesOf(trial, vm).map(volumeSubject) : []
+  })
+  const others = things.filter((subject) => !shown.has(subject) && !takenAlong.includes(subject))
   if (others.length > 0)
     return `the plan does not include ${summarizeBlockers(others, () => undefined)}`
   for (const move of moves) {
@@ -88,7 +97,7 @@ export function whyDrainPlanStale(
     const bytes = dataOn(trial, subject, emptied.node)
     if (move.kind === 'Replica' && bytes !== copiedBytes)
       return `${subject} has ${formatSize(bytes)} to copy, not ${formatSize(copiedBytes)}`
-    const tried = tryMove(trial, stamp, move, true)
+    const tried = tryMove(trial, stamp, emptied, move, true)
     if (typeof tried === 'string') return `${subject} cannot move to ${toNode}: ${tried}`
     if (tried.kind !== 'Replica') letGo(trial, tried)
   }
@@ -125,6 +134,7 @@ export function simulateDrain(
   /** For each volume, the move of the VM that uses it, which comes first. */
   const users = new Map<string, number>()
   for (const subject of workloadsOn(trial, emptied)) {
+    if (hasLeftWithVm(trial, subject, node)) continue
     if (moves.length === MAXIMUM_MOVES) {
       blockers.push({
         subject,
@@ -136,7 +146,8 @@ export function simulateDrain(
       planned.get(subject) ?? moveWithoutTarget(subject, node, dataOn(trial, subject, node))
     const after = users.get(subject)
     const tried =
-      busy[subject] ?? tryMove(trial, stamp, { ...move, after: after === undefined ? [] : [after] })
+      busy[subject] ??
+      tryMove(trial, stamp, emptied, { ...move, after: after === undefined ? [] : [after] })
     if (typeof tried === 'string') {
       blockers.push({ subject, reason: tried })
       continue
@@ -147,6 +158,13 @@ export function simulateDrain(
   }
   const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
   return { moves, blockers, copiedBytes }
+}
+
+/** Whether an earlier move of the plan takes the volume along, and leaves no snapshot of it. */
+function hasLeftWithVm(trial: StateView, subject: string, node: string): boolean {
+  const volume = subject.startsWith('volume/') && trial.volumes.get(moveSubjectName({ subject }))
+  if (!volume || volume.status.replicas.some((one) => one.node === node)) return false
+  return snapshotsOn(trial, volume, node).length === 0
 }
 
 /** Volumes that the node uses only for this VM, and releases once the VM has left. */
@@ -205,7 +223,13 @@ function dataOn(state: StateView, subject: string, node: string): number {
  * The move with the place that it gets in the trial, where it is made; or why it cannot be. One
  * that is not fixed goes elsewhere if it has to.
  */
-function tryMove(trial: ClusterState, stamp: Stamp, move: Move, isFixed = false): Move | string {
+function tryMove(
+  trial: ClusterState,
+  stamp: Stamp,
+  emptied: DrainTarget,
+  move: Move,
+  isFixed = false,
+): Move | string {
   const volume = move.kind === 'Replica' ? trial.volumes.get(moveSubjectName(move)) : undefined
   if (volume && isUsedOn(volume, move.fromNode))
     return `it is in use on ${move.fromNode}; detach it first`
@@ -219,13 +243,24 @@ function tryMove(trial: ClusterState, stamp: Stamp, move: Move, isFixed = false)
     trial.apply(endsOf(draft, move), trial.revision)
     return { ...move, toNode: vm.status.targetNode }
   }
-  const why = beginMove(draft, move, { explain: move.toNode === '', empties: true })
+  const why = beginMove(draft, move, {
+    explain: move.toNode === '',
+    empties: true,
+    takesDisks: !emptied.vmsOnly,
+  })
   if (why === undefined) {
-    trial.apply(endsOf(draft, move), trial.revision)
-    return { ...move, toNode: placeOf(draft, move) }
+    const toNode = placeOf(draft, move)
+    const takesDisks = vm && draft.get('virtualMachine', vm.meta.name)?.diskMoves
+    const disks = takesDisks ? planDiskMoves(trial, stamp, vm, toNode) : []
+    const copiedBytes = disks.reduce(
+      (sum, { id }) => sum + dataOn(trial, `volume/${id}`, move.fromNode),
+      move.copiedBytes,
+    )
+    trial.apply([...endsOf(draft, move), ...disks], trial.revision)
+    return { ...move, toNode, copiedBytes }
   }
   if (isFixed || move.toNode === '') return why
-  return tryMove(trial, stamp, { ...move, toNode: '', toPool: '' })
+  return tryMove(trial, stamp, emptied, { ...move, toNode: '', toPool: '' })
 }
 
 /** What a move that has begun in the draft leaves when it is over. */

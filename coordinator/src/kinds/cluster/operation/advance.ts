@@ -1,5 +1,7 @@
 /** The commands that advance and cancel operations. */
+
 import type { ObservedState } from '@keelson/shared/model'
+import { subjectName } from '@keelson/shared/model'
 import { advanceOperation, cancelOperation } from '../../../operations/index.ts'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -50,6 +52,8 @@ export function operationsDueAfterReport(
     names.add(consistencyGroupOperation(state, uid))
   for (const { volumeUid } of observed.replicas) {
     const subject = `volume/${state.nodeIndex.volumeByUid(volumeUid)}`
+    const temporaryFor = state.volumes.get(subjectName({ subject }))?.status.temporaryFor
+    if (temporaryFor) names.add(state.volumes.get(temporaryFor)?.status.migration?.operation)
     for (const kind of ['VolumeClone', 'VolumeRollback'] as const)
       names.add(state.runningOperation(kind, subject)?.meta.name)
   }

@@ -3,6 +3,7 @@
  * leader change. `make operation-matrix` runs all of it. By default, faults strike at the first and
  * last step of each stage, and the leader changes in every other run.
  */
+
 import { OPERATION_KINDS, type OperationKind } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { recordOfOperation, stageOfOperation } from '../../../operations/index.ts'
@@ -14,6 +15,7 @@ import {
 } from '../../../testing/operations/checks.ts'
 import {
   loadCluster,
+  type ModelCluster,
   prepareCluster,
   runSteps,
   SCENARIOS,
@@ -85,6 +87,15 @@ function* faultsAt({ nodes, step }: Checkpoint): Generator<Fault> {
           if (IS_FULL || fate !== 'stays offline') yield { node, fate, cancels, changesLeader }
 }
 
+/** A VM whose only replica is on the node has to be deleted first. */
+function deleteNode({ attempt, run }: ModelCluster, node: string): void {
+  const refusal = attempt('LoseNode', { node, acceptDataLoss: true })
+  if (!refusal) return
+  expect(refusal.message).toContain(`VM "web" uses volume "v", which is on node "${node}" only`)
+  run('DeleteVirtualMachine', 'web', { name: 'web', force: true, keepVolumes: true })
+  run('LoseNode', node, { node, acceptDataLoss: true })
+}
+
 async function runFault(
   { operation, stored }: Checkpoint,
   { cancels, changesLeader, fate, node }: Fault,
@@ -107,7 +118,7 @@ async function runFault(
     if (state.runningOperations().length > 0) cluster.wait(60)
     expectRecovered(state)
   }
-  if (fate === 'is deleted') cluster.run('LoseNode', node, { node, acceptDataLoss: true })
+  if (fate === 'is deleted') deleteNode(cluster, node)
   if (fate !== 'returns soon') recover()
   if (fate === 'is deleted') expect(state.nodes.has(node)).toBe(false)
   if (!fate.startsWith('returns')) return

@@ -5,6 +5,7 @@ import { backupRestore } from '../../backups/backup/restore-steps.ts'
 import { backupCreate } from '../../backups/backup/upload.ts'
 import { backupVerify } from '../../backups/backup/verify.ts'
 import { diskWipe } from '../../storage/disk/wipe.ts'
+import { volumeMigration } from '../../storage/migration/operation.ts'
 import { replicaAdd } from '../../storage/replica/add.ts'
 import { volumeMove } from '../../storage/replica/move.ts'
 import { volumeVerify } from '../../storage/replica/verify.ts'
@@ -14,7 +15,7 @@ import { snapshotRestore, volumeClone } from '../../storage/volume/clone.ts'
 import { volumeResize } from '../../storage/volume/resize.ts'
 import { volumeExportOperation } from '../../storage/volume-export/export.ts'
 import { vmReinstall, vmRescue } from '../../vms/boot-disk/operation.ts'
-import { vmMigration } from '../../vms/vm/migration.ts'
+import { vmMigration } from '../../vms/vm/migration-operation.ts'
 import { vmImportOperation } from '../../vms/vm-import/operation.ts'
 import { vmClone } from '../../vms/vm-snapshot/clone-operation.ts'
 import { vmRollback } from '../../vms/vm-snapshot/rollback.ts'
@@ -27,6 +28,7 @@ export const OPERATION_TYPES: OperationTypes = registerOperationTypes({
   SnapshotRestore: snapshotRestore,
   VolumeResize: volumeResize,
   VolumeMove: volumeMove,
+  VolumeMigration: volumeMigration,
   VolumeVerify: volumeVerify,
   VolumeRollback: volumeRollback,
   VolumeClone: volumeClone,

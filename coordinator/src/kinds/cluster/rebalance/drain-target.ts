@@ -75,19 +75,30 @@ export function workloadsOn(
 
 /**
  * A VM that has left a node in maintenance mode, which has yet to close and demote its volumes. The
- * node is not safe to reboot before that.
+ * node is not safe to reboot before that. A drain waits only for the VM's diskless clients.
  */
 export function unreleasedVm(state: StateView, record: RebalanceRecord): string | undefined {
   const { node = '', vmsOnly } = drainTargetOf(record) ?? {}
-  if (!vmsOnly || !isOnline(state, node)) return undefined
+  if (!isOnline(state, node)) return undefined
   return record.plan.moves
+    .filter(({ subject }) => subject.startsWith('vm/'))
     .map(({ subject }) => subject.slice('vm/'.length))
     .find((name) => {
       const status = state.virtualMachines.get(name)?.status
       if (!status || [status.node, status.targetNode].includes(node)) return false
+      if (!vmsOnly)
+        return (
+          isAssigned(state, name, node) &&
+          status.disks.some(({ volume }) => hasClientOn(state, volume, node))
+        )
       if (isAssigned(state, name, node)) return true
       return status.disks.some(({ volume }) => awaitsDemotion(state, volume, node))
     })
+}
+
+function hasClientOn(state: StateView, volume: string, node: string): boolean {
+  const { replicas = [] } = state.volumes.get(volume)?.status ?? {}
+  return replicas.some((one) => one.node === node && one.role === 'Diskless')
 }
 
 function awaitsDemotion(state: StateView, volume: string, node: string): boolean {

@@ -151,8 +151,8 @@ function over(isReached: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {
     const { moves } = record
     if (moves.some(({ phase }) => phase === 'Running' || phase === 'Waiting')) return undefined
-    if (isReached && unreleasedVm(state, record)) return undefined
     const emptied = drainTargetOf(record)
+    if ((isReached || !emptied?.vmsOnly) && unreleasedVm(state, record)) return undefined
     const { isEmpty, message } = emptied
       ? describeRemaining(state, record, emptied)
       : {

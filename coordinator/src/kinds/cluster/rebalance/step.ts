@@ -1,4 +1,5 @@
 /** One step of a rebalance: records finished moves and starts the next one. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isDiskful,
@@ -17,8 +18,10 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
+import { findVm } from '../../common/index.ts'
 import { moveReplica } from '../../storage/replica/move-start.ts'
 import { snapshotsOn } from '../../storage/replica/snapshot-copies.ts'
+import { needsDiskMoves } from '../../vms/vm/local-disks.ts'
 import { migrateVm } from '../../vms/vm/migration.ts'
 import { remainingDebt } from './bandwidth.ts'
 import { drainTargetOf } from './drain-target.ts'
@@ -159,10 +162,15 @@ function wayOf(draft: Draft, move: Move): string | undefined {
  */
 function beginPlanned(draft: Draft, record: RebalanceRecord, move: Move): string | undefined {
   const empties = drainTargetOf(record) !== undefined
-  const why = beginMove(draft, move, { empties })
+  const start: MoveStart = {
+    empties,
+    takesDisks: empties && !drainTargetOf(record)?.vmsOnly,
+    diskBandwidthBytesPerSecond: record.limits.bandwidthBytesPerSecond,
+  }
+  const why = beginMove(draft, move, start)
   const isFixed = !empties || record.approved !== undefined || move.toNode === ''
   if (why === undefined || isFixed) return why
-  return beginMove(draft, { ...move, toNode: '', toPool: '' }, { empties })
+  return beginMove(draft, { ...move, toNode: '', toPool: '' }, start)
 }
 
 function withPlace(plan: RebalancePlan, move: Move, toNode: string): RebalancePlan {
@@ -179,13 +187,16 @@ export interface MoveStart {
   readonly explain?: boolean
   /** The node is being drained: VMs leave according to their eviction policies. */
   readonly empties?: boolean
+  /** The node's replicas leave too, so a VM takes its unreplicated disks along. */
+  readonly takesDisks?: boolean
+  readonly diskBandwidthBytesPerSecond?: number
 }
 
 /** Begins a move, or says why it may not be made any more. */
 export function beginMove(
   draft: Draft,
   move: Move,
-  { empties = false, explain = false }: MoveStart = {},
+  { diskBandwidthBytesPerSecond = 0, empties = false, explain = false, takesDisks }: MoveStart = {},
 ): string | undefined {
   const { stamp } = draft
   const { fromNode, kind, toNode, toPool } = move
@@ -194,6 +205,8 @@ export function beginMove(
   try {
     if (kind === 'Replica')
       moveReplica(draft, { ...asked, volume: name, fromNode, toPool, requireDetached: true })
+    else if (takesDisks && needsDiskMoves(draft.state, findVm(draft.state, name)))
+      migrateVm(draft, { ...asked, name, withLocalDisks: true, diskBandwidthBytesPerSecond })
     else migrateVm(draft, { ...asked, name, allowRestart: empties && isRestarted(draft, name) })
     return undefined
   } catch (error) {

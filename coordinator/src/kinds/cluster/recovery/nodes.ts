@@ -2,6 +2,7 @@
  * Marks nodes and VMs as unverified after a cluster restore, stores the networks and routers found
  * on each node, and then clears the node's mark.
  */
+
 import {
   createDraft,
   type Draft,
@@ -12,6 +13,7 @@ import {
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
+import { failRestoredMigrations } from '../../storage/migration/on-nodes.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 
 /** A record as a restore leaves it; the same object if recovery does not concern it. */
@@ -81,6 +83,7 @@ export function decideEndNodeRecovery(
 ): Decision {
   const draft = createDraft(state, stamp)
   const { awaitsReport: _, ...node }: NodeRecord = findNode(state, name)
+  failRestoredMigrations(draft, name)
   const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]
   draft.put('node', name, { ...node, ...(segments.length > 0 && { unmanagedSegments }) })
   draft.touchNode(name)

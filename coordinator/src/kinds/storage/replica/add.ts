@@ -84,7 +84,7 @@ export function addReplica(
     refuseVolume(
       volume,
       'is not replicated, so a replica cannot be added',
-      `create a replicated clone: keelson volume clone ${name} --to NAME --replicas 2`,
+      `fix: keelson volume migrate ${name} --replicas 2`,
     )
   if (copies.length >= MAXIMUM_COPIES)
     refuseVolume(volume, `already has the maximum of ${copies.length} replicas`)

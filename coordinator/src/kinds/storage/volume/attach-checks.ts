@@ -135,7 +135,7 @@ function refuseUnready(volume: Volume, { message, node, phase }: Replica): never
 }
 
 /** Applies to a tiebreaker's node too. */
-function requireDisklessSupport(state: StateView, volume: Volume, node: string): void {
+export function requireDisklessSupport(state: StateView, volume: Volume, node: string): void {
   const places = volume.status.replicas.filter(isDiskful).map((one) => one.node)
   for (const name of [node, ...places]) {
     const profile = replicationProfileOf(state.nodes.get(name))

@@ -30,8 +30,8 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   findNode(state, node)
   const draft = createDraft(state, stamp)
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
+  requireAvailable(state, volume, 'open', 'cannot be attached')
   if (!isReplicated(volume)) {
-    requireAvailable(state, volume, 'open', 'cannot be attached')
     requireLocal(volume, node)
     return draft.decision({ name })
   }

@@ -31,6 +31,7 @@ function obstacleOf(
   node: string,
   reason: Release,
 ): string | undefined {
+  if (state.volumes.get(name)?.status.migration) return 'waiting for a storage migration'
   if (findConflict(state, `volume/${name}`, 'detach')) return 'waiting for a snapshot'
   if (reason === 'VmLeft') return undefined
   if (!isOnline(state, node)) return 'waiting for the node, which is offline'

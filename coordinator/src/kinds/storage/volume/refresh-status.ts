@@ -66,7 +66,7 @@ function withVerdict(draft: Draft, volume: Volume): Volume {
   )
   const copies = replicas.filter(isDiskful)
   const isChanging =
-    (status.move ?? status.rollback) !== undefined ||
+    (status.move ?? status.rollback ?? status.temporaryFor) !== undefined ||
     copies.some(({ phase }) => phase === 'Deleting')
   if (meta.deletionRequestedAt !== undefined || isChanging) return volume
   const before = status.conditions.find(({ type }) => type === COMPLIANT)

@@ -1,6 +1,7 @@
 /** Creates and deletes volumes. */
+
 import { formatSize, isHidden, type Volume } from '@keelson/shared/model'
-import { endOperation, runningOperation } from '../../../operations/index.ts'
+import { endOperation, requireNoConflict, runningOperation } from '../../../operations/index.ts'
 import { demandOfVolume, findVolumePlaces, volumeWarnings } from '../../../placement/index.ts'
 import { createDraft, type Draft, defaultClassOf, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -80,6 +81,7 @@ export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteV
   if (volume.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   refuseProtected('volume', volume)
   refuseInUse(state, name)
+  requireNoConflict(state, `volume/${name}`, 'delete', 'cannot be deleted')
   refuseAttached(state, volume)
   refuseWithSnapshots(state, name)
   markDeleting(draft, volume)
@@ -89,16 +91,23 @@ export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteV
 
 /** Marks every replica of a volume Deleting and notifies its nodes; ends any move or rollback. */
 export function markDeleting(draft: Draft, volume: Volume): void {
-  for (const kind of ['VolumeMove', 'VolumeRollback'] as const) {
+  for (const kind of ['VolumeMove', 'VolumeMigration', 'VolumeRollback'] as const) {
     const operation = runningOperation(draft, kind, `volume/${volume.meta.name}`)
     if (operation) endOperation(draft, operation, 'Failed', 'the volume is being deleted')
   }
+  const temporary = draft.get('volume', volume.status.migration?.temporaryVolume ?? '')
+  if (temporary) markDeleting(draft, temporary)
   // A clone is the only user of its source snapshot.
   const { sourceSnapshot } = volume.spec
   const source = isHidden(sourceSnapshot) && draft.get('snapshot', sourceSnapshot)
   if (source && source.meta.deletionRequestedAt === undefined)
     abortSnapshot(draft, source, 'the clone was cancelled')
-  const idle = { attachments: undefined, move: undefined, rollback: undefined }
+  const idle = {
+    attachments: undefined,
+    migration: undefined,
+    move: undefined,
+    rollback: undefined,
+  }
   const next = withStatus(
     withReplicasDeleting(volume, () => true),
     idle,

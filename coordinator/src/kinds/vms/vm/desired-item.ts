@@ -7,7 +7,7 @@ import { rescueDisks, type StateView, type VmRecord } from '../../../state/index
 import { vmGenerationId } from '../../common/generation-id.ts'
 import { ETHERNET_MTU, INTEGRATION_BRIDGE } from '../../networks/network/records.ts'
 import { buildCloudInitSeed } from '../cloud-init/index.ts'
-import { desiredLayout } from './layout.ts'
+import { desiredLayout, storageNameOfDisk } from './layout.ts'
 import { needsPlacement } from './phase.ts'
 import { stopSecondsOf } from './stop-grace.ts'
 import { diskLimitsOf } from './unsupported.ts'
@@ -24,11 +24,12 @@ const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
 }
 
 /** Whether the guest should run on its node now. */
-export function shouldGuestRun({ meta, spec, status }: VirtualMachine): boolean {
+export function shouldGuestRun({ diskMoves, meta, spec, status }: VmRecord): boolean {
   const isWanted =
     needsPlacement(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
   // One that is on its way stops here before it starts there.
-  return isWanted && status.targetNode === '' && meta.deletionRequestedAt === undefined
+  const stays = status.targetNode === '' || diskMoves !== undefined
+  return isWanted && stays && meta.deletionRequestedAt === undefined
 }
 
 /** The VM on a node, apart from any migration. */
@@ -37,7 +38,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
   const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
   const isNumaBound = spec.compute.numaPolicy !== 'Any' && numaNodes.length > 0
-  const volumes = new Map(status.disks.map((disk) => [disk.name, flatName(disk.volume)]))
+  const volumes = new Map(status.disks.map((disk) => [disk.name, storageNameOfDisk(state, disk)]))
   const files = buildCloudInitSeed(state, vm)
   const seed: VmDiskSpec = { ...SEED, volume: `cloud-init.${meta.uid}`, files }
   return {

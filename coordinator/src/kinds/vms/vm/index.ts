@@ -70,6 +70,9 @@ declare module '../../common/command.ts' {
        * it.
        */
       readonly isOutvoted?: boolean
+      /** Its single-replica disks move to the target first. */
+      readonly withLocalDisks?: boolean | undefined
+      readonly diskBandwidthBytesPerSecond?: number
     }
     readonly DeleteVirtualMachine: {
       readonly name: string

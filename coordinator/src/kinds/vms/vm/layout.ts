@@ -1,5 +1,13 @@
 /** Stores a VM's machine type and device addresses, so that they are the same on every node. */
-import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
+import {
+  flatName,
+  isStorageName,
+  type Node,
+  sameData,
+  storageNameOf,
+  type VirtualMachine,
+  type VirtualMachineDiskStatus,
+} from '@keelson/shared/model'
 import type { ItemStatus, VmLayout } from '@keelson/shared/node-items'
 import { createTally, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
 
@@ -27,7 +35,33 @@ function commonMachineType(state: StateView): string | undefined {
 export function desiredLayout(state: StateView, vm: VmRecord): VmLayout | undefined {
   const machineType = vm.status.machineType ?? commonMachineType(state)
   if (machineType === undefined) return undefined
-  return { machineType, pciBuses: {}, diskTargets: {}, ...vm.deviceAddresses }
+  const layout = { machineType, pciBuses: {}, diskTargets: {}, ...vm.deviceAddresses }
+  return withKeysRenamed(layout, new Map(diskKeys(state, vm)))
+}
+
+/** The name under which nodes know a disk's volume. */
+export function storageNameOfDisk(state: StateView, { volume }: VirtualMachineDiskStatus): string {
+  const record = state.volumes.get(volume)
+  return record ? storageNameOf(record) : flatName(volume)
+}
+
+/** The stored key of a disk survives storage migrations, and so does its address. */
+function diskKeys(
+  state: StateView,
+  vm: VirtualMachine,
+): readonly [stored: string, onNode: string][] {
+  return vm.status.disks.map((disk) => [
+    `disk/${flatName(disk.volume)}`,
+    `disk/${storageNameOfDisk(state, disk)}`,
+  ])
+}
+
+function withKeysRenamed(layout: VmLayout, names: ReadonlyMap<string, string>): VmLayout {
+  const renamed = <T>(addresses: Readonly<Record<string, T>>): Record<string, T> =>
+    Object.fromEntries(
+      Object.entries(addresses).map(([key, value]) => [names.get(key) ?? key, value]),
+    )
+  return { ...layout, pciBuses: renamed(layout.pciBuses), diskTargets: renamed(layout.diskTargets) }
 }
 
 /** Why a node's QEMU cannot provide the VM's machine type; undefined if nothing says so. */
@@ -50,7 +84,15 @@ export function recordLayout(
 ): void {
   const before: VmRecord | undefined = draft.get('virtualMachine', name)
   if (!before || !layout) return
-  const { machineType, ...deviceAddresses } = layout
+  const storedKeys = new Map(
+    diskKeys(draft.state, before).map(([stored, onNode]) => [onNode, stored]),
+  )
+  const { machineType, ...deviceAddresses } = withKeysRenamed(layout, storedKeys)
+  // The report is from before a storage migration's switch.
+  if (
+    Object.keys(deviceAddresses.diskTargets).some((key) => isStorageName(key.slice('disk/'.length)))
+  )
+    return
   const { binding: _, ...vm } = before
   const { machineType: previous = machineType, node } = vm.status
   const after: VmRecord = {

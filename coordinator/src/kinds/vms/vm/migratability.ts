@@ -100,9 +100,10 @@ export function incompatibleMigrationTargets(
 }
 
 /** The node to which agents take a VM while it runs; undefined if it goes to none. */
-export function liveMigrationTarget(state: StateView, vm: VirtualMachine): string | undefined {
+export function liveMigrationTarget(state: StateView, vm: VmRecord): string | undefined {
   const { meta, spec, status } = vm
   const { engine, targetNode } = status
+  if (vm.diskMoves) return undefined
   const isOnAgent = targetNode !== '' && engine?.name === LIBVIRT
   if (!isOnAgent || !needsPlacement(spec) || meta.deletionRequestedAt !== undefined)
     return undefined

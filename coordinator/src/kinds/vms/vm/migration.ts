@@ -3,24 +3,23 @@
  * once. Otherwise `status.targetNode` instructs the engine, and an operation runs with capacity
  * reserved on both nodes until the guest arrives.
  */
-import {
-  type EngineReport,
-  type Node,
-  type PlacementReport,
-  subjectName,
-  type VirtualMachine,
-} from '@keelson/shared/model'
+
+import { KeelsonError } from '@keelson/shared/errors'
+import type { EngineReport, Node, PlacementReport, VirtualMachine } from '@keelson/shared/model'
 import {
   endOperation,
-  externalStep,
-  keepWaiting,
-  type OperationType,
   requireNoConflict,
   runningOperation,
   startOperation,
 } from '../../../operations/index.ts'
 import { demandOfVm, type VmPlacement, vmWarnings } from '../../../placement/index.ts'
-import { createDraft, createSelection, type Draft, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  createSelection,
+  type Draft,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import {
@@ -32,6 +31,12 @@ import {
 } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
+import {
+  localVolumesOf,
+  planDiskMoves,
+  whyDisksCannotFollow,
+  withoutLocalDisks,
+} from './local-disks.ts'
 import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
 import { relayRemark } from './migration-relay.ts'
 import { hasGuest, needsPlacement, runsOnAssignedNode } from './phase.ts'
@@ -117,7 +122,15 @@ export function migrateVm(
   requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
   refuseToMove(vm, toNode, isEnded)
   const isRun = runsOnAssignedNode(vm) && !isEnded
+  if (isRun && asked.withLocalDisks && localVolumesOf(state, vm).length > 0)
+    return migrateWithDisks(draft, vm, asked)
   const obstacle = isRun ? whyNotLiveMigratable(state, vm) : undefined
+  if (obstacle?.reason === 'Volumes' && !allowRestart && !whyDisksCannotFollow(state, vm))
+    refuseVm(
+      name,
+      `is running and cannot be migrated live: ${obstacle.message}`,
+      `to take its disks along: keelson vm move ${name} --with-local-disks`,
+    )
   if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
   const unfit = isRun && !obstacle ? incompatibleMigrationTargets(state, vm) : NONE
   const placement = placeElsewhere(state, vm, { allowRestart, dryRun, toNode, unfit })
@@ -132,6 +145,41 @@ export function migrateVm(
     else draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
     return { report: recordVmPlacementWarnings(draft, vm, placement) }
   }
+  return startMigration(draft, vm, placement)
+}
+
+type StartedMigration = { readonly operation: string; readonly report: PlacementReport }
+
+/** Targets whose pools are tried before a migration with disks is refused. */
+const TARGET_ATTEMPTS = 16
+
+/** Takes the best node for the VM that also has space for its local disks. */
+function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): StartedMigration {
+  const { diskBandwidthBytesPerSecond: bandwidthBytesPerSecond = 0, dryRun = false, toNode } = asked
+  const { stamp, state } = draft
+  const unbound = withoutLocalDisks(state, vm)
+  const why = whyNotLiveMigratable(state, unbound)?.message ?? whyDisksCannotFollow(state, vm)
+  if (why !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${why}`)
+  const unfit = new Map(incompatibleMigrationTargets(state, vm))
+  for (let attempt = 1; ; attempt++) {
+    const placement = placeElsewhere(state, unbound, { allowRestart: false, dryRun, toNode, unfit })
+    if (placement.node === '') throw notPlaceable(placement.report)
+    try {
+      planDiskMoves(state, stamp, vm, placement.node)
+    } catch (error) {
+      if (!(error instanceof KeelsonError) || toNode !== '' || attempt === TARGET_ATTEMPTS)
+        throw error
+      unfit.set(placement.node, error.message)
+      continue
+    }
+    return startMigration(draft, { ...vm, diskMoves: { bandwidthBytesPerSecond } }, placement)
+  }
+}
+
+function startMigration(draft: Draft, vm: VmRecord, placement: VmPlacement): StartedMigration {
+  const { stamp, state } = draft
+  const { name } = vm.meta
+  const way = `from ${vm.status.node} to ${placement.node}`
   draft.put('virtualMachine', name, withTarget(state, vm, placement, stamp.now))
   draft.event('Normal', 'VirtualMachineMigrating', `vm/${name}`, way)
   const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `migrating ${way}`)
@@ -252,7 +300,8 @@ export function endMigration(
   return withoutTarget(vm)
 }
 
-function withoutTarget(vm: VirtualMachine): VirtualMachine {
+/** The VM without its migration. */
+export function withoutTarget({ diskMoves: _moves, ...vm }: VmRecord): VirtualMachine {
   const { targetReserved: _, ...status } = vm.status
   return { ...vm, status: { ...status, targetNode: '' } }
 }
@@ -263,11 +312,13 @@ function withoutTarget(vm: VirtualMachine): VirtualMachine {
  */
 export function applyMigrationReport(
   draft: Draft,
-  vm: VirtualMachine,
+  vm: VmRecord,
   before: EngineReport | undefined,
 ): VirtualMachine {
   const { engine, targetNode } = vm.status
   if (targetNode === '') return vm
+  if (vm.diskMoves)
+    return engine?.phase === 'Running' ? vm : endMigration(draft, vm, 'Failed', 'it has stopped')
   const isThere = engine?.phase === 'Running' && engine.node === targetNode
   const isOff = !hasGuest(vm) && engine?.phase !== 'Failed'
   if (isThere || isOff) return arrived(draft, vm)
@@ -308,50 +359,4 @@ export function asMigrated(vm: VirtualMachine): VirtualMachine {
   const standbyNode = status.standbyNode === targetNode ? '' : status.standbyNode
   const there = { node: targetNode, targetNode: '', reserved: targetReserved, standbyNode }
   return { ...vm, status: { ...status, ...there } }
-}
-
-/** A migration between nodes. It ends on its engine's reports, or when either node is lost. */
-export const vmMigration: OperationType<VirtualMachine, 'Migrating' | 'Arrived'> = {
-  kind: 'VirtualMachineMove',
-  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
-  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
-  stageOf: ({ status }) => (status.targetNode === '' ? 'Arrived' : 'Migrating'),
-  // Agents say how much of its memory has been copied.
-  percentOf: ({ status }) => Number(/^(\d+) % of /.exec(status.engine?.message ?? '')?.[1] ?? 0),
-  stages: {
-    Migrating: {
-      Succeeded: externalStep,
-      Failed: externalStep,
-      Cancelled: ({ stamp, state }, vm) => [withDerivedStatus(state, withoutTarget(vm), stamp.now)],
-    },
-    Arrived: {},
-  },
-  claims: ({ meta, status }) => [
-    {
-      subject: `vm/${meta.name}`,
-      activity: 'migrating',
-      description: `it is migrating from ${status.node} to ${status.targetNode}`,
-    },
-  ],
-  waitingFor: (_, { status }) =>
-    [status.targetNode, status.node].map((node) => ({
-      reason: `the VM to arrive on ${status.targetNode}`,
-      node,
-    })),
-  onNodeLost: {
-    // This starts no second guest: a failover has its own proof that the source has stopped.
-    Migrating({ stamp, state }, vm, { message, node }) {
-      if (node !== vm.status.node && node !== vm.status.targetNode)
-        return { action: 'continue', record: vm }
-      return {
-        action: 'fail',
-        record: withDerivedStatus(state, withoutTarget(vm), stamp.now),
-        message,
-      }
-    },
-    Arrived: keepWaiting,
-  },
-  // The migration must not delay a failover.
-  nodeTimeoutMs: () => QUORUM_FAILOVER_DELAY_MS,
-  blocksWorkload: true,
 }

@@ -5,6 +5,7 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import { isShutDown } from '../../common/lookup.ts'
 import type { Report, TrackedOnNodes } from '../../common/on-nodes.ts'
+import { diskCopyOrderOf, recordCopyStatus } from '../../storage/migration/on-nodes.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
@@ -37,7 +38,11 @@ export const onNodes: TrackedOnNodes<'machine'> = {
     const vm = state.virtualMachines.get(name)!
     return {
       uid: vm.meta.uid,
-      spec: { ...vmSpec(state, vm, node), ...migrationOverrides(state, vm, node) },
+      spec: {
+        ...vmSpec(state, vm, node),
+        ...migrationOverrides(state, vm, node),
+        diskCopy: diskCopyOrderOf(state, name, node),
+      },
     }
   },
   removal(state, name): ItemPart<'machine', 'removal'> {
@@ -84,6 +89,7 @@ function nodesOf(state: StateView, name: string): readonly string[] {
 function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'machine'>): void {
   const { name, node } = assignment
   const { addresses = [], gaveUp, generation, relayReason, startedAt, state } = report.status
+  if (report.status.diskCopy) recordCopyStatus(draft, node, report.status.diskCopy)
   // The report of a failed migration can be repeated after the next one has begun.
   if (relayReason !== undefined && gaveUp === undefined) recordRelay(draft, name, relayReason)
   const since = startedAt === undefined ? {} : { startedAt }

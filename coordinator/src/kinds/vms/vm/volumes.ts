@@ -1,4 +1,5 @@
 /** Checks the existing volumes that a VM names, and creates its new ones. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   formatSize,
@@ -9,6 +10,7 @@ import {
   type VirtualMachineSpec,
   type VirtualMachineStatus,
 } from '@keelson/shared/model'
+import { requireNoConflict } from '../../../operations/index.ts'
 import type { PoolLocation } from '../../../placement/index.ts'
 import { type Draft, MAXIMUM_WRITES, rescueDisks, type StateView } from '../../../state/index.ts'
 import type { Stamp } from '../../common/command.ts'
@@ -70,6 +72,8 @@ export function checkAttachable(
     for (const user of state.nodeIndex.vmsOf(name))
       if (state.virtualMachines.get(user)?.status.rescue?.volume === name)
         refuseVolumeInUse(volume, `is the rescue disk of VM "${user}"`)
+    if (!state.nodeIndex.vmsOf(name).has(vm))
+      requireNoConflict(state, `volume/${name}`, 'add-disk', `cannot be attached to VM "${vm}"`)
     if (disk.readOnly) continue
     const writer = [...state.nodeIndex.vmsOf(name)].sort().find((other) => {
       if (other === vm) return false

@@ -57,6 +57,8 @@ export const OperationKind = {
   OPERATION_KIND_POOL_DRAIN: 11,
   /** OPERATION_KIND_VIRTUAL_MACHINE_MOVE - Migrates a running VM. Can be cancelled until the migration completes. */
   OPERATION_KIND_VIRTUAL_MACHINE_MOVE: 12,
+  /** OPERATION_KIND_VOLUME_MIGRATION - Copies a volume to other storage. Can be cancelled until the switch to the new copy begins. */
+  OPERATION_KIND_VOLUME_MIGRATION: 15,
   /** OPERATION_KIND_BACKUP_CREATE - Backs up a volume or VM. Cancelling fails the backup and removes its data. */
   OPERATION_KIND_BACKUP_CREATE: 20,
   /** OPERATION_KIND_BACKUP_VERIFY - Compares the checksums of a backup. Can be cancelled. */
@@ -98,6 +100,7 @@ export namespace OperationKind {
   export type OPERATION_KIND_NODE_DRAIN = typeof OperationKind.OPERATION_KIND_NODE_DRAIN;
   export type OPERATION_KIND_POOL_DRAIN = typeof OperationKind.OPERATION_KIND_POOL_DRAIN;
   export type OPERATION_KIND_VIRTUAL_MACHINE_MOVE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE;
+  export type OPERATION_KIND_VOLUME_MIGRATION = typeof OperationKind.OPERATION_KIND_VOLUME_MIGRATION;
   export type OPERATION_KIND_BACKUP_CREATE = typeof OperationKind.OPERATION_KIND_BACKUP_CREATE;
   export type OPERATION_KIND_BACKUP_VERIFY = typeof OperationKind.OPERATION_KIND_BACKUP_VERIFY;
   export type OPERATION_KIND_BACKUP_RESTORE = typeof OperationKind.OPERATION_KIND_BACKUP_RESTORE;
@@ -153,6 +156,9 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 12:
     case "OPERATION_KIND_VIRTUAL_MACHINE_MOVE":
       return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE;
+    case 15:
+    case "OPERATION_KIND_VOLUME_MIGRATION":
+      return OperationKind.OPERATION_KIND_VOLUME_MIGRATION;
     case 20:
     case "OPERATION_KIND_BACKUP_CREATE":
       return OperationKind.OPERATION_KIND_BACKUP_CREATE;
@@ -221,6 +227,8 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_POOL_DRAIN";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE:
       return "OPERATION_KIND_VIRTUAL_MACHINE_MOVE";
+    case OperationKind.OPERATION_KIND_VOLUME_MIGRATION:
+      return "OPERATION_KIND_VOLUME_MIGRATION";
     case OperationKind.OPERATION_KIND_BACKUP_CREATE:
       return "OPERATION_KIND_BACKUP_CREATE";
     case OperationKind.OPERATION_KIND_BACKUP_VERIFY:

@@ -1145,7 +1145,15 @@ export interface MoveVirtualMachineRequest {
   /** Only check and place. */
   dryRun: boolean;
   /** FAILED_PRECONDITION unless the resource has this meta.uid. */
-  expectedUid?: string | undefined;
+  expectedUid?:
+    | string
+    | undefined;
+  /** Copy the single-replica disks of a running libvirt VM to the target first. Needs DRBD 9. */
+  withLocalDisks?:
+    | boolean
+    | undefined;
+  /** Limit of those copies, at least 1 MiB per second; 0 for none. */
+  diskBandwidthBytesPerSecond?: bigint | undefined;
 }
 
 /** The migrating VM. */
@@ -7098,7 +7106,15 @@ export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse
 };
 
 function createBaseMoveVirtualMachineRequest(): MoveVirtualMachineRequest {
-  return { name: "", toNode: "", allowRestart: false, dryRun: false, expectedUid: undefined };
+  return {
+    name: "",
+    toNode: "",
+    allowRestart: false,
+    dryRun: false,
+    expectedUid: undefined,
+    withLocalDisks: undefined,
+    diskBandwidthBytesPerSecond: undefined,
+  };
 }
 
 export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = {
@@ -7117,6 +7133,17 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
     }
     if (message.expectedUid !== undefined) {
       writer.uint32(42).string(message.expectedUid);
+    }
+    if (message.withLocalDisks !== undefined) {
+      writer.uint32(48).bool(message.withLocalDisks);
+    }
+    if (message.diskBandwidthBytesPerSecond !== undefined) {
+      if (BigInt.asUintN(64, message.diskBandwidthBytesPerSecond) !== message.diskBandwidthBytesPerSecond) {
+        throw new globalThis.Error(
+          "value provided for field message.diskBandwidthBytesPerSecond of type uint64 too large",
+        );
+      }
+      writer.uint32(56).uint64(message.diskBandwidthBytesPerSecond);
     }
     return writer;
   },
@@ -7174,6 +7201,22 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
             message.expectedUid = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.withLocalDisks = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.diskBandwidthBytesPerSecond = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7209,6 +7252,16 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
         : isSet(object.expected_uid)
         ? globalThis.String(object.expected_uid)
         : undefined,
+      withLocalDisks: isSet(object.withLocalDisks)
+        ? globalThis.Boolean(object.withLocalDisks)
+        : isSet(object.with_local_disks)
+        ? globalThis.Boolean(object.with_local_disks)
+        : undefined,
+      diskBandwidthBytesPerSecond: isSet(object.diskBandwidthBytesPerSecond)
+        ? BigInt(object.diskBandwidthBytesPerSecond)
+        : isSet(object.disk_bandwidth_bytes_per_second)
+        ? BigInt(object.disk_bandwidth_bytes_per_second)
+        : undefined,
     };
   },
 
@@ -7229,6 +7282,12 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
     if (message.expectedUid !== undefined) {
       obj.expectedUid = message.expectedUid;
     }
+    if (message.withLocalDisks !== undefined) {
+      obj.withLocalDisks = message.withLocalDisks;
+    }
+    if (message.diskBandwidthBytesPerSecond !== undefined) {
+      obj.diskBandwidthBytesPerSecond = message.diskBandwidthBytesPerSecond.toString();
+    }
     return obj;
   },
 
@@ -7242,6 +7301,11 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
     message.allowRestart = object.allowRestart ?? false;
     message.dryRun = object.dryRun ?? false;
     message.expectedUid = object.expectedUid ?? undefined;
+    message.withLocalDisks = object.withLocalDisks ?? undefined;
+    message.diskBandwidthBytesPerSecond =
+      (object.diskBandwidthBytesPerSecond !== undefined && object.diskBandwidthBytesPerSecond !== null)
+        ? BigInt(object.diskBandwidthBytesPerSecond)
+        : undefined;
     return message;
   },
 };

@@ -795,6 +795,44 @@ export interface MoveReplicaResponse {
   placementReport: PlacementReport | undefined;
 }
 
+/** A change of a volume's storage. */
+export interface MigrateVolumeRequest {
+  /** Name of the volume. */
+  volume: string;
+  /** New storage class; empty keeps the class. */
+  storageClass: string;
+  /** New pool; empty takes that of a new class, or else keeps the setting. */
+  pool: string;
+  /** New replica count; 0 takes that of a new class, or else keeps the count. */
+  replicas: number;
+  /** Use only encrypted pools from now on. */
+  encrypted: boolean;
+  /** One node for each new replica; empty prefers the current nodes. */
+  nodes: string[];
+  /** Limit of the copy, at least 1 MiB per second; 0 for none. */
+  bandwidthBytesPerSecond: bigint;
+  /** Accept that snapshots stay in the old pool, and that scheduled ones there are deleted. */
+  leaveSnapshots: boolean;
+  /** Only check and place. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The migration that has started. */
+export interface MigrateVolumeResponse {
+  /** The volume. After a copy, its spec changes with the switch to the new replicas. */
+  volume:
+    | Volume
+    | undefined;
+  /** Name of the operation to watch; empty after a dry run, or if no data is copied. */
+  operation: string;
+  /** What is done, such as "live copy from n1/slow to n1/fast". */
+  summary: string;
+  /** Side effects, such as snapshots that cannot move. */
+  warnings: string[];
+}
+
 /** Which volume to delete. */
 export interface DeleteVolumeRequest {
   /** Resource name. */
@@ -6069,6 +6107,375 @@ export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
   },
 };
 
+function createBaseMigrateVolumeRequest(): MigrateVolumeRequest {
+  return {
+    volume: "",
+    storageClass: "",
+    pool: "",
+    replicas: 0,
+    encrypted: false,
+    nodes: [],
+    bandwidthBytesPerSecond: 0n,
+    leaveSnapshots: false,
+    dryRun: false,
+    expectedUid: undefined,
+  };
+}
+
+export const MigrateVolumeRequest: MessageFns<MigrateVolumeRequest> = {
+  encode(message: MigrateVolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.volume !== "") {
+      writer.uint32(10).string(message.volume);
+    }
+    if (message.storageClass !== "") {
+      writer.uint32(18).string(message.storageClass);
+    }
+    if (message.pool !== "") {
+      writer.uint32(26).string(message.pool);
+    }
+    if (message.replicas !== 0) {
+      writer.uint32(32).uint32(message.replicas);
+    }
+    if (message.encrypted !== false) {
+      writer.uint32(40).bool(message.encrypted);
+    }
+    for (const v of message.nodes) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.bandwidthBytesPerSecond !== 0n) {
+      if (BigInt.asUintN(64, message.bandwidthBytesPerSecond) !== message.bandwidthBytesPerSecond) {
+        throw new globalThis.Error("value provided for field message.bandwidthBytesPerSecond of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.bandwidthBytesPerSecond);
+    }
+    if (message.leaveSnapshots !== false) {
+      writer.uint32(64).bool(message.leaveSnapshots);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(72).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(82).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MigrateVolumeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMigrateVolumeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volume = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.storageClass = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.pool = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.nodes.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.bandwidthBytesPerSecond = reader.uint64() as bigint;
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.leaveSnapshots = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MigrateVolumeRequest {
+    return {
+      volume: isSet(object.volume) ? globalThis.String(object.volume) : "",
+      storageClass: isSet(object.storageClass)
+        ? globalThis.String(object.storageClass)
+        : isSet(object.storage_class)
+        ? globalThis.String(object.storage_class)
+        : "",
+      pool: isSet(object.pool) ? globalThis.String(object.pool) : "",
+      replicas: isSet(object.replicas) ? globalThis.Number(object.replicas) : 0,
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : false,
+      nodes: globalThis.Array.isArray(object?.nodes) ? object.nodes.map((e: any) => globalThis.String(e)) : [],
+      bandwidthBytesPerSecond: isSet(object.bandwidthBytesPerSecond)
+        ? BigInt(object.bandwidthBytesPerSecond)
+        : isSet(object.bandwidth_bytes_per_second)
+        ? BigInt(object.bandwidth_bytes_per_second)
+        : 0n,
+      leaveSnapshots: isSet(object.leaveSnapshots)
+        ? globalThis.Boolean(object.leaveSnapshots)
+        : isSet(object.leave_snapshots)
+        ? globalThis.Boolean(object.leave_snapshots)
+        : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: MigrateVolumeRequest): unknown {
+    const obj: any = {};
+    if (message.volume !== "") {
+      obj.volume = message.volume;
+    }
+    if (message.storageClass !== "") {
+      obj.storageClass = message.storageClass;
+    }
+    if (message.pool !== "") {
+      obj.pool = message.pool;
+    }
+    if (message.replicas !== 0) {
+      obj.replicas = Math.round(message.replicas);
+    }
+    if (message.encrypted !== false) {
+      obj.encrypted = message.encrypted;
+    }
+    if (message.nodes?.length) {
+      obj.nodes = message.nodes;
+    }
+    if (message.bandwidthBytesPerSecond !== 0n) {
+      obj.bandwidthBytesPerSecond = message.bandwidthBytesPerSecond.toString();
+    }
+    if (message.leaveSnapshots !== false) {
+      obj.leaveSnapshots = message.leaveSnapshots;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<MigrateVolumeRequest>, I>>(base?: I): MigrateVolumeRequest {
+    return MigrateVolumeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MigrateVolumeRequest>, I>>(object: I): MigrateVolumeRequest {
+    const message = createBaseMigrateVolumeRequest();
+    message.volume = object.volume ?? "";
+    message.storageClass = object.storageClass ?? "";
+    message.pool = object.pool ?? "";
+    message.replicas = object.replicas ?? 0;
+    message.encrypted = object.encrypted ?? false;
+    message.nodes = object.nodes?.map((e) => e) || [];
+    message.bandwidthBytesPerSecond =
+      (object.bandwidthBytesPerSecond !== undefined && object.bandwidthBytesPerSecond !== null)
+        ? BigInt(object.bandwidthBytesPerSecond)
+        : 0n;
+    message.leaveSnapshots = object.leaveSnapshots ?? false;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseMigrateVolumeResponse(): MigrateVolumeResponse {
+  return { volume: undefined, operation: "", summary: "", warnings: [] };
+}
+
+export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
+  encode(message: MigrateVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.volume !== undefined) {
+      Volume.encode(message.volume, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    if (message.summary !== "") {
+      writer.uint32(26).string(message.summary);
+    }
+    for (const v of message.warnings) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MigrateVolumeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMigrateVolumeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volume = Volume.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.summary = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MigrateVolumeResponse {
+    return {
+      volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      summary: isSet(object.summary) ? globalThis.String(object.summary) : "",
+      warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: MigrateVolumeResponse): unknown {
+    const obj: any = {};
+    if (message.volume !== undefined) {
+      obj.volume = Volume.toJSON(message.volume);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.summary !== "") {
+      obj.summary = message.summary;
+    }
+    if (message.warnings?.length) {
+      obj.warnings = message.warnings;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<MigrateVolumeResponse>, I>>(base?: I): MigrateVolumeResponse {
+    return MigrateVolumeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MigrateVolumeResponse>, I>>(object: I): MigrateVolumeResponse {
+    const message = createBaseMigrateVolumeResponse();
+    message.volume = (object.volume !== undefined && object.volume !== null)
+      ? Volume.fromPartial(object.volume)
+      : undefined;
+    message.operation = object.operation ?? "";
+    message.summary = object.summary ?? "";
+    message.warnings = object.warnings?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBaseDeleteVolumeRequest(): DeleteVolumeRequest {
   return { name: "", dryRun: false, expectedUid: undefined };
 }
@@ -6727,6 +7134,22 @@ export const VolumeServiceService = {
     responseSerialize: (value: MoveReplicaResponse): Buffer => Buffer.from(MoveReplicaResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): MoveReplicaResponse => MoveReplicaResponse.decode(value),
   },
+  /**
+   * Changes a volume's pool, class or replica count. If its replicas cannot stay, the data is copied
+   * to new ones: live under a running libvirt VM, otherwise offline. FAILED_PRECONDITION if it has
+   * another user, is degraded or busy, or would leave snapshots behind; RESOURCE_EXHAUSTED if the
+   * new replicas do not fit beside the old ones, or exceed a quota.
+   */
+  migrateVolume: {
+    path: "/keelson.v1.VolumeService/MigrateVolume" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: MigrateVolumeRequest): Buffer => Buffer.from(MigrateVolumeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): MigrateVolumeRequest => MigrateVolumeRequest.decode(value),
+    responseSerialize: (value: MigrateVolumeResponse): Buffer =>
+      Buffer.from(MigrateVolumeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): MigrateVolumeResponse => MigrateVolumeResponse.decode(value),
+  },
   /** Deletes a volume and its data; FAILED_PRECONDITION while it has snapshots. */
   deleteVolume: {
     path: "/keelson.v1.VolumeService/DeleteVolume" as const,
@@ -6867,6 +7290,13 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
    * in use.
    */
   moveReplica: handleUnaryCall<MoveReplicaRequest, MoveReplicaResponse>;
+  /**
+   * Changes a volume's pool, class or replica count. If its replicas cannot stay, the data is copied
+   * to new ones: live under a running libvirt VM, otherwise offline. FAILED_PRECONDITION if it has
+   * another user, is degraded or busy, or would leave snapshots behind; RESOURCE_EXHAUSTED if the
+   * new replicas do not fit beside the old ones, or exceed a quota.
+   */
+  migrateVolume: handleUnaryCall<MigrateVolumeRequest, MigrateVolumeResponse>;
   /** Deletes a volume and its data; FAILED_PRECONDITION while it has snapshots. */
   deleteVolume: handleUnaryCall<DeleteVolumeRequest, DeleteVolumeResponse>;
   /**
@@ -7009,6 +7439,27 @@ export interface VolumeServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: MoveReplicaResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Changes a volume's pool, class or replica count. If its replicas cannot stay, the data is copied
+   * to new ones: live under a running libvirt VM, otherwise offline. FAILED_PRECONDITION if it has
+   * another user, is degraded or busy, or would leave snapshots behind; RESOURCE_EXHAUSTED if the
+   * new replicas do not fit beside the old ones, or exceed a quota.
+   */
+  migrateVolume(
+    request: MigrateVolumeRequest,
+    callback: (error: ServiceError | null, response: MigrateVolumeResponse) => void,
+  ): ClientUnaryCall;
+  migrateVolume(
+    request: MigrateVolumeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: MigrateVolumeResponse) => void,
+  ): ClientUnaryCall;
+  migrateVolume(
+    request: MigrateVolumeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: MigrateVolumeResponse) => void,
   ): ClientUnaryCall;
   /** Deletes a volume and its data; FAILED_PRECONDITION while it has snapshots. */
   deleteVolume(

@@ -1,0 +1,87 @@
+/** Runs each offline volume copy once, and cancels it when the desired state drops it. */
+import { realpath } from 'node:fs/promises'
+import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { decodeItem, type ItemReport } from '@keelson/shared/node-items'
+import type { DriverContext, ItemDriver } from '../../reconcile/index.ts'
+import { findHolders } from '../pools/index.ts'
+import { type CopyOptions, copyDevice } from './device.ts'
+
+interface CopyStep {
+  readonly type: 'Copy'
+  readonly uid: string
+  readonly source: string
+  readonly target: string
+  readonly bytesPerSecond: number
+}
+
+interface Run {
+  readonly cancel: AbortController
+  report: ItemReport<'volumeCopy'>
+}
+
+const POLL_MS = 1_000
+const PENDING: ItemReport<'volumeCopy'> = { phase: 'Pending', message: '', status: {} }
+
+/** The copy driver of a real node. */
+export function createCopyDriver({
+  clock,
+  cluster,
+  signal,
+  storage,
+  wake,
+}: DriverContext): ItemDriver<'volumeCopy', CopyStep> {
+  const runs = new Map<string, Run>()
+
+  async function copy({ bytesPerSecond, source, target, uid }: CopyStep, run: Run): Promise<void> {
+    const options: CopyOptions = {
+      bytesPerSecond,
+      clock,
+      signal: AbortSignal.any([signal, run.cancel.signal]),
+      onProgress(percent) {
+        run.report = { ...PENDING, status: { percent } }
+      },
+    }
+    try {
+      await requireClosed(source)
+      await copyDevice(source, target, options)
+      await requireClosed(source)
+      run.report = { phase: 'Ready', message: '', status: { percent: 100 } }
+    } catch (error) {
+      if (options.signal.aborted) return
+      run.report = { phase: 'Failed', message: errorChain(error), status: {} }
+    }
+    wake(uid)
+  }
+
+  return {
+    mode: 'Item',
+    kind: 'volumeCopy',
+    capabilities: () => ['volumeCopy'],
+    accept(items) {
+      for (const [uid, { cancel }] of runs) {
+        if (items.get(uid)?.desired.intent === 'Present') continue
+        cancel.abort()
+        runs.delete(uid)
+      }
+    },
+    async plan({ intent, spec, uid }) {
+      if (intent === 'Absent') return { report: { ...PENDING, phase: 'Absent' } }
+      const { bytesPerSecond, sourceUid, targetUid } = decodeItem('volumeCopy', 'spec', spec)
+      const [source, target] = [sourceUid, targetUid].map((one) => storage?.writableDevice(one))
+      // After a restart, the stored order may be for a target that is the volume by now.
+      if (!runs.has(uid) && source && target && cluster?.isHeard())
+        return { step: { type: 'Copy', uid, source, target, bytesPerSecond } }
+      return { report: runs.get(uid)?.report ?? PENDING, nextAt: clock.now() + POLL_MS }
+    },
+    async perform(step) {
+      const run: Run = { cancel: new AbortController(), report: PENDING }
+      runs.set(step.uid, run)
+      void copy(step, run)
+    },
+  }
+}
+
+async function requireClosed(device: string): Promise<void> {
+  const [holder] = await findHolders(await realpath(device))
+  if (holder) throw new KeelsonError('FAILED_PRECONDITION', `the volume is in use: ${holder}`)
+}

@@ -1,0 +1,39 @@
+/**
+ * Keeps the device path of migrated volumes. Their storage has another name, so a relative symlink
+ * leads from the volume's name to the link that the storage driver maintains.
+ */
+import { readdir, readlink, rm, symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type DesiredReplica, isStorageName } from '@keelson/shared/model'
+import { makePublicDirectory } from '../pools/index.ts'
+
+/** Returns a function that updates the links in the directory. Its calls must not overlap. */
+export function createAliasLinker(
+  directory: string,
+): (replicas: readonly DesiredReplica[]) => Promise<void> {
+  let applied: string | undefined
+  return async (replicas) => {
+    const wanted = aliasesOf(replicas)
+    const key = JSON.stringify([...wanted])
+    if (key === applied) return
+    applied = undefined
+    await makePublicDirectory(directory)
+    for (const name of await readdir(directory)) {
+      const target = await readlink(join(directory, name)).catch(() => '')
+      if (target === wanted.get(name)) wanted.delete(name)
+      else if (isStorageName(target) || wanted.has(name))
+        await rm(join(directory, name), { force: true })
+    }
+    for (const [name, target] of wanted) await symlink(target, join(directory, name))
+    applied = key
+  }
+}
+
+/** The old replica owns the path until it has been deleted. */
+function aliasesOf(replicas: readonly DesiredReplica[]): Map<string, string> {
+  const aliases = new Map<string, string>()
+  for (const { alias, intent, volume } of replicas)
+    if (alias !== undefined && intent === 'Present') aliases.set(alias, volume)
+  for (const { volume } of replicas) aliases.delete(volume)
+  return aliases
+}

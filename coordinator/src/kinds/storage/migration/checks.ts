@@ -1,0 +1,88 @@
+/** Checks whether a volume can be copied to other replicas, and finds the node that does it. */
+
+import { alignUp, formatSize, type Replica, type Volume } from '@keelson/shared/model'
+import { DISK_COPY_CAPABILITY } from '@keelson/shared/node-items'
+import { poolId, type StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/index.ts'
+import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { isUsedOn } from '../replica/unreachable-node.ts'
+
+/** Where a volume is copied. */
+export interface Copier {
+  readonly node: string
+  /** The running VM whose QEMU makes the copy; absent for an offline copy. */
+  readonly vm?: string
+}
+
+/** The default extent size of LVM, and a multiple of the block size of ZFS volumes. */
+const EXTENT_BYTES = 4 * 2 ** 20
+
+/** The VMs that use the volume, or may begin to without a further request. */
+export function activeVmsOf(state: StateView, { meta }: Volume): readonly string[] {
+  return [...state.nodeIndex.vmsOf(meta.name)].sort().filter((name) => {
+    const { spec, status } = state.virtualMachines.get(name)!
+    return status.node !== '' || spec.runPolicy !== 'Halted'
+  })
+}
+
+/** Raises FAILED_PRECONDITION if the volume has a user whose writes cannot be mirrored. */
+export function findCopier(state: StateView, volume: Volume): Copier {
+  const [vm, second] = activeVmsOf(state, volume)
+  if (second !== undefined)
+    refuseVolumeInUse(
+      volume,
+      `is shared by VMs "${vm}" and "${second}"`,
+      'stop all but one of them',
+    )
+  const node = vm === undefined ? dataReplicas(volume)[0]!.node : nodeOfGuest(state, volume, vm)
+  const user = volume.status.replicas.find(
+    (one) =>
+      (vm === undefined || one.node !== node) &&
+      isOnline(state, one.node) &&
+      isUsedOn(volume, one.node),
+  )
+  if (user)
+    refuseVolumeInUse(
+      volume,
+      `is attached on ${user.node}, and only the disk of a libvirt VM can be migrated while in use`,
+      `stop its user, then run: keelson volume detach ${volume.meta.name} --node ${user.node}`,
+    )
+  const capability = vm === undefined ? 'volumeCopy' : DISK_COPY_CAPABILITY
+  if (!state.nodes.get(node)?.status.capabilities.includes(capability))
+    refuseVolume(volume, `cannot be migrated by the agent on ${node}`, 'upgrade that agent')
+  return vm === undefined ? { node } : { node, vm }
+}
+
+function nodeOfGuest(state: StateView, volume: Volume, vm: string): string {
+  const { spec, status } = state.virtualMachines.get(vm)!
+  const { engine, node, phase } = status
+  const isRunning =
+    engine?.phase === 'Running' && isOnline(state, node) && spec.runPolicy !== 'Halted'
+  if (isRunning && engine.name === 'libvirt') return node
+  const halt = spec.runPolicy === 'Manual' ? `update ${vm} --run-policy halted` : `stop ${vm}`
+  return refuseVolumeInUse(
+    volume,
+    `cannot be migrated live: VM "${vm}" ${isRunning ? `runs on ${engine.name}` : `is ${phase}`}`,
+    `to migrate it offline, first run: keelson vm ${halt}`,
+  )
+}
+
+/** Both devices must have the same size, but LVM and ZFS round it up unless DRBD is on top. */
+export function requireEqualSizes(
+  state: StateView,
+  volume: Volume,
+  target: readonly Replica[],
+): void {
+  const { meta, spec } = volume
+  const isRounded = ({ drbdNodeId, node, pool }: Replica): boolean =>
+    drbdNodeId === undefined && !state.pools.get(poolId(node, pool))?.spec.kind.startsWith('FILE')
+  const alignedBytes = alignUp(spec.sizeBytes, EXTENT_BYTES)
+  if (alignedBytes === spec.sizeBytes || ![...dataReplicas(volume), ...target].some(isRounded))
+    return
+  refuseVolume(
+    volume,
+    `cannot be migrated from or to LVM or ZFS: its size is not a multiple of ${formatSize(EXTENT_BYTES)}`,
+    `fix: keelson volume resize ${meta.name} --size ${alignedBytes / 2 ** 20}MiB`,
+  )
+}

@@ -1,0 +1,28 @@
+/** Storage migration: changes the pool, class or replica count of a volume, also under a VM. */
+import { defineKind } from '../../kind.ts'
+import { onNodes } from './on-nodes.ts'
+import { decideMigrateVolume } from './start.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    /** What is absent, empty or 0 stays as it is, or follows a new class. */
+    readonly MigrateVolume: {
+      readonly volume: string
+      readonly storageClass?: string
+      readonly pool?: string
+      readonly replicas?: number
+      readonly encrypted?: boolean
+      readonly nodes?: readonly string[]
+      readonly bandwidthBytesPerSecond?: number
+      readonly leaveSnapshots?: boolean
+      /** Why the volume cannot go offline, as its node reports. */
+      readonly busy?: string | undefined
+    }
+  }
+}
+
+/** The kind. */
+export const volumeMigrationKind = defineKind({
+  onNodes,
+  decisions: { MigrateVolume: decideMigrateVolume },
+})

@@ -1,0 +1,179 @@
+/** Storage migrations on a model cluster. `node-loss.test.ts` injects faults into them. */
+import { contentUidOf, storageNameOf } from '@keelson/shared/model'
+import { describe, expect, it } from 'vitest'
+import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
+import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
+
+const VM = 'vm create web --volumes v'
+const SNAPSHOT = 'snapshot create s --volume v'
+const TO_Q = { volume: 'v', pool: 'q' }
+
+/** The volume "v" is in a/p, and a/q is empty. */
+function unreplicated(...prepare: string[]): Promise<ModelCluster> {
+  return prepareCluster({
+    layout: 'unreplicated',
+    prepare: ['pool a q ZFS_THIN 100GiB', ...prepare],
+  })
+}
+
+function placesOf({ state }: ModelCluster, name = 'v'): string {
+  return state.volumes
+    .get(name)!
+    .status.replicas.map(({ node, pool }) => `${node}/${pool}`)
+    .join(' ')
+}
+
+function runUntil(cluster: ModelCluster, stage: string): void {
+  for (const _ of cluster.steps())
+    if (cluster.state.volumes.get('v')!.status.migration?.stage === stage) return
+}
+
+function resultOf({ settle, state }: ModelCluster, operation = ''): string {
+  settle()
+  const { message, phase } = state.operations.get(operation)!
+  return `${phase}: ${message}`
+}
+
+describe('a storage migration', () => {
+  it('keeps the UID and device path, and starts a new backup chain each time', async () => {
+    const cluster = await unreplicated(VM)
+    const { run, state } = cluster
+    for (const pool of ['q', 'p']) {
+      const before = state.volumes.get('v')!
+      const { operation } = run('MigrateVolume', pool, { volume: 'v', pool })
+      expect(resultOf(cluster, operation)).toBe(`Succeeded: migrated to a/${pool}`)
+      const after = state.volumes.get('v')!
+      expect(after).toMatchObject({ meta: { uid: before.meta.uid }, spec: { pool } })
+      expect(contentUidOf(after)).not.toBe(contentUidOf(before))
+      const volume = storageNameOf(after)
+      expect(deriveDesiredState(state, 'a')).toMatchObject({
+        replicas: [{ alias: 'v', volume }],
+        items: [{ spec: { disks: [{ volume }] } }],
+      })
+    }
+  })
+
+  it("never creates the new class's file system", async () => {
+    const cluster = await unreplicated('class create ext4 --replicas 1 --filesystem ext4')
+    cluster.run('MigrateVolume', 'v', { volume: 'v', storageClass: 'ext4' })
+    for (const _ of cluster.steps())
+      expect(
+        deriveDesiredState(cluster.state, 'a').replicas.filter((one) => one.filesystem),
+      ).toEqual([])
+    expect(cluster.state.volumes.get('v')!.spec.storageClass).toBe('ext4')
+  })
+
+  it('copies nothing if the replicas can stay, and adds replicas with DRBD', async () => {
+    const cluster = await prepareCluster({ prepare: [VM, 'class create gold --replicas 2'] })
+    const { run, state } = cluster
+    expect(
+      run('MigrateVolume', 'v', { volume: 'v', storageClass: 'gold' }).operation,
+    ).toBeUndefined()
+    const { operation = '' } = run('MigrateVolume', 'v', { volume: 'v', replicas: 4 })
+    expect(state.operations.get(operation)?.kind).toBe('ReplicaAdd')
+    cluster.wait(60)
+    expect(placesOf(cluster).match(/\/p/g)).toHaveLength(4)
+    expect(state.volumes.get('v')!.spec).toMatchObject({ storageClass: 'gold', replicas: 4 })
+  })
+
+  it.each([
+    [{ pool: 'none' }, 'does not exist'],
+    [{ replicas: 9 }, 'at most 8'],
+    [{ nodes: ['a', 'b'] }, 'one node for each replica'],
+    [{ encrypted: true }, 'encrypt'],
+  ])('refuses %o', async (request, message) => {
+    const refusal = (await unreplicated()).attempt('MigrateVolume', { volume: 'v', ...request })
+    expect(`${refusal?.message} ${refusal?.details}`).toContain(message)
+  })
+
+  it('refuses a volume that something other than a VM uses', async () => {
+    const { attempt } = await prepareCluster({ prepare: ['volume attach v --node a'] })
+    expect(attempt('MigrateVolume', { volume: 'v', nodes: ['a', 'd'] })?.reason).toBe('in-use')
+  })
+
+  it('names the snapshots that stay, and needs consent', async () => {
+    const cluster = await unreplicated(SNAPSHOT)
+    expect(cluster.attempt('MigrateVolume', TO_Q)?.details[0]).toMatch(/stay in their pool.*: s$/)
+    cluster.run('MigrateVolume', 'v', { ...TO_Q, leaveSnapshots: true })
+    cluster.settle()
+    await cluster.script('snapshot restore s --volume old')
+    expect([placesOf(cluster), placesOf(cluster, 'old')]).toEqual(['a/q', 'a/p'])
+  })
+
+  it('keeps other users away from both copies', async () => {
+    const cluster = await unreplicated()
+    cluster.run('MigrateVolume', 'v', { volume: 'v', replicas: 2 })
+    runUntil(cluster, 'Copying')
+    expect(cluster.state.volumes.size).toBe(2)
+    for (const name of cluster.state.volumes.sortedIds())
+      for (const line of [
+        `vm create web --volumes ${name}`,
+        `volume attach ${name} --node a`,
+        `volume resize ${name} --size 2GiB`,
+        `volume delete ${name}`,
+      ])
+        await expect(cluster.script(line), line).rejects.toThrow(/being migrated|new copy of/)
+  })
+
+  it.each(['vm update web --policy Halted', 'vm delete web'])('is undone by "%s"', async (line) => {
+    const cluster = await unreplicated(VM)
+    const { operation } = cluster.run('MigrateVolume', 'v', TO_Q)
+    runUntil(cluster, 'Copying')
+    await cluster.script(line)
+    expect(resultOf(cluster, operation)).toMatch(/^Failed: VM "web" .*; the volume stays on a\/p/)
+    expect(cluster.state.volumes.sortedIds()).toEqual(['v'])
+  })
+
+  it('keeps both copies when the store is restored to a time before the switch', async () => {
+    const cluster = await unreplicated(VM)
+    const { operation } = cluster.run('MigrateVolume', 'v', TO_Q)
+    runUntil(cluster, 'Copying')
+    cluster.run('BeginRecovery', 'a', { kind: 'node', name: 'a' })
+    cluster.run('EndNodeRecovery', 'a', { node: 'a', segments: [] })
+    expect(resultOf(cluster, operation)).toMatch(/^Failed: the cluster was restored/)
+    expect(cluster.state.volumes.sortedIds().map((name) => placesOf(cluster, name))).toEqual([
+      'a/q',
+      'a/p',
+    ])
+  })
+})
+
+describe('a VM with unreplicated disks', () => {
+  it.each([[[]], [[SNAPSHOT]]])(
+    'leaves a drained node without stopping, after %j',
+    async (prepare) => {
+      const cluster = await unreplicated(
+        'volume create w --nodes a,b,c --pool q',
+        'pool c q ZFS_THIN 100GiB',
+        ...prepare,
+        'vm create web --volumes v,w',
+      )
+      const { run, state } = cluster
+      const { drain, operation } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
+      expect(drain?.blockers).toEqual([])
+      for (const _ of cluster.steps())
+        expect(state.virtualMachines.get('web')!.status.engine?.phase).toBe('Running')
+      expect(resultOf(cluster, operation)).toMatch(/^Succeeded: .*a is empty/)
+      expect([placesOf(cluster), placesOf(cluster, 'w')]).toEqual([
+        expect.stringMatching(/^c\/.$/),
+        'c/q',
+      ])
+      for (const { status } of state.snapshots.values())
+        expect(status.replicas).toMatchObject([{ node: 'c' }])
+    },
+  )
+
+  it('keeps a disk that is being copied when the migration is cancelled', async () => {
+    const cluster = await unreplicated(VM)
+    const move = { name: 'web', toNode: 'b' }
+    expect(cluster.attempt('MoveVirtualMachine', move)?.details[0]).toContain('--with-local-disks')
+    const { operation = '' } = cluster.run('MoveVirtualMachine', 'web', {
+      ...move,
+      withLocalDisks: true,
+    })
+    runUntil(cluster, 'Copying')
+    cluster.run('CancelOperation', '', { name: operation })
+    cluster.settle()
+    expect([cluster.state.volumes.size, placesOf(cluster)]).toEqual([1, 'a/p'])
+  })
+})

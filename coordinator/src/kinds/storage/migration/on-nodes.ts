@@ -1,0 +1,104 @@
+/** Sends the copy of a storage migration to its node, and records the node's reports on it. */
+import {
+  contentUidOf,
+  sameData,
+  storageNameOf,
+  subjectName,
+  type Volume,
+} from '@keelson/shared/model'
+import type { DiskCopyOrder, DiskCopyStatus } from '@keelson/shared/node-items'
+import type { Draft, StateView } from '../../../state/index.ts'
+import type { DirectOnNodes } from '../../common/on-nodes.ts'
+import { advanceVolumeOperation, putVolume } from '../replica/volume-record.ts'
+import { volumeMigration } from './operation.ts'
+import { withMigration } from './switch.ts'
+
+function isCopiedOn({ status: { migration } }: Volume, node: string): boolean {
+  return (
+    migration?.node === node && (migration.stage === 'Copying' || migration.stage === 'Switching')
+  )
+}
+
+function volumesMigratedBy(state: StateView, node: string): readonly Volume[] {
+  return state
+    .runningOperations()
+    .filter(({ kind }) => kind === 'VolumeMigration')
+    .flatMap((operation) => state.volumes.get(subjectName(operation)) ?? [])
+    .filter(
+      ({ status }) => status.migration?.node === node && status.migration.stage !== 'Cleaning',
+    )
+}
+
+/** A restored store does not know how far the node's migrations got, so none continues. */
+export function failRestoredMigrations(draft: Draft, node: string): void {
+  for (const volume of volumesMigratedBy(draft.state, node)) {
+    const failed = withMigration(volume, { error: 'the cluster was restored from a backup' })
+    putVolume(draft, advanceVolumeOperation(draft, volumeMigration, failed))
+  }
+}
+
+/** The order for a VM whose disk is being copied on the node. */
+export function diskCopyOrderOf(
+  state: StateView,
+  vm: string,
+  node: string,
+): DiskCopyOrder | undefined {
+  for (const disk of state.virtualMachines.get(vm)?.status.disks ?? []) {
+    const volume = state.volumes.get(disk.volume)
+    if (volume?.status.migration?.vm !== vm || !isCopiedOn(volume, node)) continue
+    const { bandwidthBytesPerSecond, operation, stage, targetStorageName } = volume.status.migration
+    return {
+      id: operation,
+      source: storageNameOf(volume),
+      target: targetStorageName,
+      bytesPerSecond: bandwidthBytesPerSecond,
+      isSwitching: stage === 'Switching',
+    }
+  }
+  return undefined
+}
+
+/** Takes the next step in the report's own transaction, because the guest may be paused. */
+export function recordCopyStatus(draft: Draft, node: string, status: DiskCopyStatus): void {
+  const { error = 'the copy failed', id, percent = 0, state } = status
+  const operation = draft.get('operation', id)
+  const volume = operation && draft.get('volume', subjectName(operation))
+  if (volume?.status.migration?.operation !== id || !isCopiedOn(volume, node)) return
+  const changes =
+    state === 'Failed' ? { error: `${node}: ${error}` } : { copyState: state, percent }
+  const reported = withMigration(volume, changes)
+  if (!sameData(reported.status.migration, volume.status.migration))
+    putVolume(draft, advanceVolumeOperation(draft, volumeMigration, reported))
+}
+
+/** An offline copy keeps nothing on its node, so it is dropped instead of being sent as Absent. */
+export const onNodes: DirectOnNodes<'volumeCopy'> = {
+  item: 'volumeCopy',
+  assignedTo: (state, node) =>
+    volumesMigratedBy(state, node).flatMap(({ meta: { name }, status }) => {
+      const { operation: uid, stage, vm } = status.migration!
+      return vm === undefined && stage === 'Copying'
+        ? { kind: 'volumeCopy', name, node, uid, isLeaving: false }
+        : []
+    }),
+  desired(state, name) {
+    const volume = state.volumes.get(name)!
+    const {
+      bandwidthBytesPerSecond: bytesPerSecond,
+      operation,
+      temporaryVolume,
+    } = volume.status.migration!
+    const target = state.volumes.get(temporaryVolume)
+    if (!target) return undefined
+    return {
+      uid: operation,
+      spec: { sourceUid: contentUidOf(volume), targetUid: contentUidOf(target), bytesPerSecond },
+    }
+  },
+  observed(draft, { node, uid }, { message, phase, status }) {
+    const state = phase === 'Ready' ? 'Complete' : phase === 'Failed' ? 'Failed' : 'Copying'
+    recordCopyStatus(draft, node, { id: uid, state, percent: status.percent, error: message })
+  },
+  // The operation fails when its node is lost.
+  forgetNode: () => undefined,
+}

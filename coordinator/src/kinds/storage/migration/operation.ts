@@ -1,0 +1,230 @@
+/**
+ * The operation that copies a volume to new replicas. `status.migration` is set while it runs.
+ *
+ *   Preparing   nodes create the new replicas, as a temporary volume
+ *   Copying     one node copies the data; QEMU mirrors the writes of a running VM
+ *   Switching   that node pauses the guest and completes the copy (live only)
+ *   Cleaning    nodes delete the old replicas
+ *
+ * The volume's record always names the complete copy. It changes in one transaction, while both
+ * copies are equal and nothing can write, so any earlier failure can discard the new one.
+ */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Volume, VolumeMigration } from '@keelson/shared/model'
+import {
+  type Claim,
+  copyTimeMs,
+  type NodeLoss,
+  type OperationType,
+  type Reaction,
+  type StepResult,
+  type Wait,
+} from '../../../operations/index.ts'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/index.ts'
+import { describeReplicaLocations } from '../replica/allocation.ts'
+import { dataReplicas, isBeforeFirstSync } from '../replica/preconditions.ts'
+import {
+  putVolume,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
+  volumeClaim,
+  withStatus,
+} from '../replica/volume-record.ts'
+import { deletionWait, replicaWaits } from '../replica/waits.ts'
+import { isReplicated } from '../volume/attach.ts'
+import { withUsableReplica } from '../volume/attach-checks.ts'
+import { activeVmsOf } from './checks.ts'
+import { withSnapshotsFollowing } from './snapshots.ts'
+import { discardTarget, findTarget, switchToTarget, withMigration } from './switch.ts'
+
+/** The delay of a quorum failover, which the migration must not prolong. */
+const VM_NODE_TIMEOUT_MS = 60_000
+
+/** The state machine of a storage migration. */
+export const volumeMigration: OperationType<Volume, VolumeMigration['stage']> = {
+  ...VOLUME_OPERATION_SUBJECT,
+  kind: 'VolumeMigration',
+  stageOf: ({ status }) => status.migration?.stage ?? 'Cleaning',
+  stages: {
+    Preparing: { Failed: failIfImpossible, Copying: startCopy, Cancelled: cancel },
+    Copying: {
+      Failed: failIfImpossible,
+      Switching: orderSwitch,
+      Cleaning: commit,
+      Cancelled: cancel,
+    },
+    Switching: { Failed: failIfImpossible, Cleaning: commit },
+    Cleaning: { Succeeded: finishWhenDeleted },
+  },
+  claims,
+  claimsOwnKind: true,
+  waitingFor,
+  onNodeLost: {
+    Preparing: giveUp,
+    Copying: giveUp,
+    Switching: giveUp,
+    Cleaning: finishWithoutNode,
+  },
+  nodeTimeoutMs(volume, node) {
+    const { node: copyNode, stage, vm } = volume.status.migration!
+    if (stage === 'Cleaning') return 0
+    return vm && node === copyNode && isReplicated(volume) ? VM_NODE_TIMEOUT_MS : undefined
+  },
+  blocksWorkload: true,
+  percentOf: ({ status }) => Math.min(99, status.migration?.percent ?? 0),
+  whyNotCancellable: ({ meta }) =>
+    `volume "${meta.name}" is already switching to its new replicas; migrate it back afterwards`,
+}
+
+function claims(volume: Volume): readonly Claim[] {
+  const { name } = volume.meta
+  const { stage, temporaryVolume, vm } = volume.status.migration!
+  const description = 'it is being migrated to other storage'
+  if (stage === 'Cleaning') return [volumeClaim(volume, 'moving', description)]
+  const temporary = {
+    subject: `volume/${temporaryVolume}`,
+    description: `it is the new copy of volume "${name}"`,
+  }
+  const user: Claim =
+    vm === undefined
+      ? volumeClaim(volume, 'moving-offline', description)
+      : {
+          subject: `vm/${vm}`,
+          activity: stage === 'Switching' ? 'switching-disk' : 'copying-disk',
+          description: `its volume "${name}" is being migrated`,
+        }
+  return [
+    volumeClaim(volume, 'migrating-storage', description),
+    user,
+    { ...temporary, activity: 'migrating-storage' },
+    { ...temporary, activity: 'moving-offline' },
+  ]
+}
+
+function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
+  const { node, stage, temporaryVolume } = volume.status.migration!
+  const temporary = state.volumes.get(temporaryVolume)
+  if (stage === 'Cleaning')
+    return [...(temporary?.status.replicas ?? []).map(deletionWait), ...replicaWaits(state, volume)]
+  const copy: Wait =
+    stage === 'Switching'
+      ? { reason: `${node} to switch the VM to the new copy`, node }
+      : { reason: `the copy on ${node}`, node, expectedMs: copyTimeMs(volume.spec.sizeBytes) }
+  return [
+    ...(temporary ? replicaWaits(state, temporary) : []),
+    copy,
+    ...replicaWaits(state, volume),
+  ]
+}
+
+function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
+  const why =
+    volume.status.migration!.error ??
+    whyTargetFailed(draft, volume) ??
+    whyUserChanged(draft, volume)
+  return why === undefined ? undefined : [discardTarget(draft, volume), failureMessage(volume, why)]
+}
+
+function whyTargetFailed(draft: Draft, volume: Volume): string | undefined {
+  const target = findTarget(draft, volume)
+  if (!target || dataReplicas(target).length < target.spec.replicas) return 'a new replica was lost'
+  const failed = dataReplicas(target).find(({ phase }) => phase === 'Failed')
+  return failed && `the new replica on ${failed.node} failed: ${failed.message}`
+}
+
+function whyUserChanged(draft: Draft, volume: Volume): string | undefined {
+  const { node, stage, vm: name, vmTargetNode } = volume.status.migration!
+  const other = activeVmsOf(draft.state, volume).find((one) => one !== name)
+  if (other !== undefined) return `VM "${other}" was started`
+  if (name === undefined) return undefined
+  const vm = draft.get('virtualMachine', name)
+  if (!vm || vm.meta.deletionRequestedAt !== undefined) return `VM "${name}" was deleted`
+  const { disks, engine, targetNode } = vm.status
+  if (vm.status.node !== node || !engine) return `VM "${name}" has left ${node}`
+  // A failure now could cost the guest a restart, so the node's report decides.
+  if (stage === 'Switching') return undefined
+  if (vm.spec.runPolicy === 'Halted' || engine.phase !== 'Running')
+    return `VM "${name}" has stopped`
+  if (targetNode !== vmTargetNode) return `the migration of VM "${name}" has ended`
+  const isAttached = disks.some((disk) => disk.volume === volume.meta.name)
+  return isAttached ? undefined : `it was detached from VM "${name}"`
+}
+
+/** The temporary volume, if all its replicas are online, connected and in sync. */
+function healthyTarget(draft: Draft, volume: Volume): Volume | undefined {
+  const target = findTarget(draft, volume)!
+  return isBeforeFirstSync(target) || replicaWaits(draft.state, target).length > 0
+    ? undefined
+    : target
+}
+
+function startCopy(draft: Draft, volume: Volume): StepResult<Volume> {
+  const { node } = volume.status.migration!
+  const target = healthyTarget(draft, volume)
+  if (!target || !isOnline(draft.state, node)) return undefined
+  try {
+    const source = attachedOn(draft, volume, node)
+    putVolume(draft, attachedOn(draft, target, node))
+    return [withMigration(source, { stage: 'Copying' })]
+  } catch (error) {
+    if (!(error instanceof KeelsonError)) throw error
+    return [withMigration(volume, { error: error.message })]
+  }
+}
+
+/** The claims have kept other nodes from attaching the volume since the start. */
+function attachedOn(draft: Draft, volume: Volume, node: string): Volume {
+  touchNodes(draft, volume)
+  if (!isReplicated(volume) || volume.status.attachments) return volume
+  const usable = withUsableReplica(draft, volume, { force: false, node }, [])
+  return withStatus(usable, { attachments: [{ node, attachedAt: draft.stamp.now }] })
+}
+
+function orderSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
+  const { copyState, node } = volume.status.migration!
+  if (copyState !== 'Mirrored' || !isOnline(draft.state, node) || !healthyTarget(draft, volume))
+    return undefined
+  draft.touchNode(node)
+  return [withMigration(volume, { stage: 'Switching' })]
+}
+
+function commit(draft: Draft, volume: Volume): StepResult<Volume> {
+  const { copyState, stage } = volume.status.migration!
+  // A paused guest does not wait for a replica that was in sync a moment ago.
+  const target = stage === 'Switching' ? findTarget(draft, volume) : healthyTarget(draft, volume)
+  return copyState === 'Complete' && target ? [switchToTarget(draft, volume, target)] : undefined
+}
+
+function finishWhenDeleted(draft: Draft, volume: Volume): StepResult<Volume> {
+  if (draft.get('volume', volume.status.migration!.temporaryVolume)) return undefined
+  const migrated = withStatus(volume, { migration: undefined })
+  return [withSnapshotsFollowing(draft, migrated), successMessage(volume)]
+}
+
+function cancel(draft: Draft, volume: Volume): StepResult<Volume> {
+  return [discardTarget(draft, volume)]
+}
+
+function giveUp(draft: Draft, volume: Volume, { message }: NodeLoss): Reaction<Volume> {
+  return {
+    action: 'fail',
+    record: discardTarget(draft, volume),
+    message: failureMessage(volume, message),
+  }
+}
+
+/** The temporary volume stays until its nodes have deleted the old data. */
+function finishWithoutNode(_: Draft, volume: Volume, { message }: NodeLoss): Reaction<Volume> {
+  const record = withStatus(volume, { migration: undefined })
+  return { action: 'succeed', record, message: `${successMessage(volume)}; ${message}` }
+}
+
+function successMessage(volume: Volume): string {
+  return `migrated to ${describeReplicaLocations(dataReplicas(volume))}`
+}
+
+function failureMessage(volume: Volume, why: string): string {
+  return `${why}; the volume stays on ${describeReplicaLocations(dataReplicas(volume))}`
+}

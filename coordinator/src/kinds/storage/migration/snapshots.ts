@@ -1,0 +1,65 @@
+/** Decides what becomes of the snapshots in the pools that a migrated volume leaves. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  hasSnapshotCopy,
+  isExpendable,
+  isHidden,
+  type Snapshot,
+  snapshotCopies,
+  type Volume,
+} from '@keelson/shared/model'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { moveSnapshots } from '../replica/move-start.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { volumeSubject } from '../replica/volume-record.ts'
+
+/** The snapshots that are in no pool of the migrated volume, which a rollback requires. */
+function strandedSnapshots(state: StateView, migrated: Volume): readonly Snapshot[] {
+  return [...state.nodeIndex.snapshotsOf(migrated.meta.name)]
+    .sort()
+    .map((name) => state.snapshots.get(name)!)
+    .filter(({ meta }) => !isHidden(meta.name) && meta.deletionRequestedAt === undefined)
+    .filter((one) => !dataReplicas(migrated).some((replica) => hasSnapshotCopy(one, replica)))
+}
+
+/** A node has one copy of a snapshot at most, so snapshots can only follow to other nodes. */
+function followingSnapshots(
+  state: StateView,
+  migrated: Volume,
+): { readonly fromNode: string | undefined; readonly snapshots: readonly Snapshot[] } {
+  const nodesOf = (one: Snapshot): string[] => snapshotCopies(one).map(({ node }) => node)
+  const movable = strandedSnapshots(state, migrated).filter(
+    (one) =>
+      !isExpendable(one) && !dataReplicas(migrated).some(({ node }) => nodesOf(one).includes(node)),
+  )
+  const [fromNode] = movable.flatMap(nodesOf)
+  return { fromNode, snapshots: movable.filter((one) => nodesOf(one).includes(fromNode!)) }
+}
+
+/** One sentence for each fate of the snapshots that cannot follow; empty if there are none. */
+export function describeLeftSnapshots(state: StateView, migrated: Volume): readonly string[] {
+  const { snapshots: following } = followingSnapshots(state, migrated)
+  const left = strandedSnapshots(state, migrated).filter((one) => !following.includes(one))
+  const byFate = Map.groupBy(left, (one) =>
+    isExpendable(one)
+      ? 'these scheduled snapshots are deleted'
+      : 'these snapshots stay in their pool, for restores to new volumes but not for rollbacks',
+  )
+  return [...byFate].map(([fate, all]) => `${fate}: ${all.map(({ meta }) => meta.name).join(', ')}`)
+}
+
+/** Starts the transfer of the snapshots that follow. If it is refused, they stay where they are. */
+export function withSnapshotsFollowing(draft: Draft, migrated: Volume): Volume {
+  const { name } = migrated.meta
+  const { fromNode } = followingSnapshots(draft.state, migrated)
+  if (fromNode === undefined) return migrated
+  try {
+    moveSnapshots(draft, migrated, { fromNode, toNode: '' })
+    return draft.get('volume', name)!
+  } catch (error) {
+    if (!(error instanceof KeelsonError)) throw error
+    const message = `${error.message}; to try again: keelson volume move ${name} --from ${fromNode}`
+    draft.event('Warning', 'SnapshotsLeftBehind', volumeSubject(migrated), message)
+    return migrated
+  }
+}

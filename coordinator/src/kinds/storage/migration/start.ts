@@ -1,0 +1,212 @@
+/** Starts a storage migration, or changes a volume in place if its replicas can stay. */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  isDiskful,
+  isImageCopy,
+  migrationNames,
+  sameData,
+  type Volume,
+  type VolumeSpec,
+} from '@keelson/shared/model'
+import { preemptOperations, requireNoConflict, startOperation } from '../../../operations/index.ts'
+import { brokenVolumeRules } from '../../../placement/index.ts'
+import { createDraft, createTrialState, type Draft, type StateView } from '../../../state/index.ts'
+import { enforceQuotas } from '../../cluster/tenant/quota.ts'
+import { type CommandOf, type Decision, findVolume } from '../../common/index.ts'
+import { newMeta } from '../../common/lookup.ts'
+import { refuseVolume } from '../../common/refuse.ts'
+import { addReplica } from '../replica/add.ts'
+import { alwaysReplicates, describeReplicaLocations } from '../replica/allocation.ts'
+import { vmRequiringLocalReplica } from '../replica/busy.ts'
+import { isEncryptedAtRest } from '../replica/encryption.ts'
+import {
+  dataReplicas,
+  describeReplicaPhases,
+  requireInitialized,
+} from '../replica/preconditions.ts'
+import {
+  putVolume,
+  requireAvailable,
+  touchNodes,
+  volumeSubject,
+  withStatus,
+} from '../replica/volume-record.ts'
+import { isReplicated } from '../volume/attach.ts'
+import { requireDisklessSupport } from '../volume/attach-checks.ts'
+import { type Copier, findCopier, requireEqualSizes } from './checks.ts'
+import { describeLeftSnapshots } from './snapshots.ts'
+import { type MigrationRequest, placeTarget, targetSpec } from './target.ts'
+
+/** A migration that is possible. */
+export interface MigrationPlan extends Copier {
+  /** The volume with its new spec and replicas. */
+  readonly migrated: Volume
+}
+
+/** The outcome's notes describe the change, and then what it costs. */
+export function decideMigrateVolume(
+  state: StateView,
+  command: CommandOf<'MigrateVolume'>,
+): Decision {
+  const { dryRun, leaveSnapshots, nodes = [], stamp, volume: name } = command
+  const volume = findVolume(state, name)
+  if (isImageCopy(name)) refuseVolume(volume, 'is a cached image; delete it instead')
+  requireAvailable(state, volume, 'move-replica', 'cannot be migrated')
+  const spec = targetSpec(state, volume, command)
+  if (canKeepReplicas(state, volume, spec, nodes))
+    return changeInPlace(state, volume, spec, command)
+  if (command.busy)
+    throw new KeelsonError('FAILED_PRECONDITION', command.busy, { reason: 'in-use' })
+  const plan = planMigration(state, volume, spec, command)
+  const { migrated, node, vm } = plan
+  if (vm !== undefined)
+    requireNoConflict(state, `vm/${vm}`, 'migrate', 'cannot have a disk migrated')
+  const isRemote = dataReplicas(migrated).every((one) => one.node !== node)
+  if (isRemote && vmRequiringLocalReplica(state, volume, node) !== undefined)
+    refuseVolume(volume, `is used by VM "${vm}" on ${node}, which requires a local replica`)
+  enforceQuotas(state, [{ kind: 'volume', id: name, value: migrated }])
+  const left = describeLeftSnapshots(state, migrated)
+  if (left.length > 0 && !leaveSnapshots && !dryRun)
+    refuseVolume(
+      volume,
+      'has snapshots that cannot move with it',
+      ...left,
+      'to accept this, add --leave-snapshots',
+    )
+  const draft = createDraft(state, stamp)
+  const operation = beginMigration(draft, volume, plan, command)
+  const notes = [draft.get('operation', operation)!.message, ...left]
+  if (isEncryptedAtRest(state, volume) && !isEncryptedAtRest(state, migrated))
+    notes.push('the volume will no longer be encrypted')
+  return draft.decision({ name, operation, notes })
+}
+
+function canKeepReplicas(
+  state: StateView,
+  volume: Volume,
+  spec: VolumeSpec,
+  nodes: readonly string[],
+): boolean {
+  const needsDrbd = spec.replicas > 1 || alwaysReplicates(state, spec)
+  const hasReplicaOn = (node: string): boolean =>
+    dataReplicas(volume).some((one) => one.node === node)
+  const filesystemOf = ({ storageClass }: VolumeSpec) =>
+    state.classes.get(storageClass)?.spec.filesystem
+  // Agents would create the new class's file system on a volume that has none.
+  const wouldFormat = filesystemOf(spec) !== undefined && filesystemOf(volume.spec) === undefined
+  return (
+    (isReplicated(volume) || !needsDrbd) &&
+    nodes.every(hasReplicaOn) &&
+    !wouldFormat &&
+    brokenVolumeRules(state, { ...volume, spec }).length === 0
+  )
+}
+
+/** DRBD syncs one more replica under any user. Healing adds those that are still missing then. */
+function changeInPlace(
+  state: StateView,
+  volume: Volume,
+  spec: VolumeSpec,
+  { stamp }: MigrationRequest,
+): Decision {
+  const { name, generation } = volume.meta
+  const draft = createDraft(state, stamp)
+  if (sameData(spec, volume.spec)) return draft.decision({ name, notes: ['nothing to change'] })
+  const count = dataReplicas(volume).length
+  if (spec.replicas < count)
+    refuseVolume(
+      volume,
+      `has ${count} replicas; choose which to remove`,
+      `fix: keelson volume replica remove ${name} --node NODE`,
+    )
+  if (spec.replicas > count) {
+    const replicas = spec.replicas === count + 1 ? count : spec.replicas
+    const trial = createTrialState(state)
+    trial.apply(
+      [{ kind: 'volume', id: name, value: { ...volume, spec: { ...spec, replicas } } }],
+      state.revision,
+    )
+    const adding = createDraft(trial, stamp)
+    const { operation } = addReplica(adding, { volume: name, node: '', pool: '', stamp })
+    const notes = [adding.get('operation', operation)!.message]
+    if (replicas > count) notes.push('healing adds the remaining replicas afterwards')
+    return adding.decision({ name, operation, notes })
+  }
+  putVolume(draft, { ...volume, meta: { ...volume.meta, generation: generation + 1 }, spec })
+  touchNodes(draft, volume)
+  const message = 'its replicas satisfy the new settings, so no data is copied'
+  draft.event('Normal', 'VolumeUpdated', volumeSubject(volume), message)
+  return draft.decision({ name, notes: [message] })
+}
+
+/** Raises FAILED_PRECONDITION or RESOURCE_EXHAUSTED unless the volume can be copied now. */
+export function planMigration(
+  state: StateView,
+  volume: Volume,
+  spec: VolumeSpec,
+  request: MigrationRequest,
+): MigrationPlan {
+  requireAvailable(state, volume, 'move-replica', 'cannot be migrated')
+  requireInitialized(volume, 'cannot be migrated')
+  const unready = volume.status.replicas.filter(
+    ({ phase }) => phase !== 'Ready' && phase !== 'Deleting',
+  )
+  if (unready.length > 0)
+    refuseVolume(volume, `cannot be migrated: ${describeReplicaPhases(unready)}`)
+  const copier = findCopier(state, volume)
+  const replicas = placeTarget(state, volume, spec, request, copier.node)
+  requireEqualSizes(state, volume, replicas)
+  const migrated = withStatus({ ...volume, spec }, { replicas, attachments: undefined })
+  if (!replicas.some((one) => isDiskful(one) && one.node === copier.node))
+    requireDisklessSupport(state, migrated, copier.node)
+  return { ...copier, migrated }
+}
+
+/** Creates the temporary volume, which belongs to no tenant, and returns the operation's name. */
+export function beginMigration(
+  draft: Draft,
+  volume: Volume,
+  { migrated, ...copier }: MigrationPlan,
+  { bandwidthBytesPerSecond = 0 }: Pick<MigrationRequest, 'bandwidthBytesPerSecond'>,
+): string {
+  const { stamp, state } = draft
+  const { spec, status } = migrated
+  const { pool, replicas, sizeBytes, storageClass } = spec
+  const { storageName, temporaryVolume } = migrationNames(stamp.uid)
+  const subject = volumeSubject(volume)
+  const [from, to] = [volume, migrated].map((one) => describeReplicaLocations(dataReplicas(one)))
+  const message = `${copier.vm ? 'live' : 'offline'} copy from ${from} to ${to}`
+  const operation = startOperation(draft, 'VolumeMigration', subject, message)
+  putVolume(draft, {
+    meta: newMeta(temporaryVolume, {}, stamp),
+    spec: { sizeBytes, storageClass, pool, replicas, nodes: [], sourceSnapshot: '' },
+    status: {
+      phase: 'Pending',
+      conditions: [],
+      replicas: status.replicas,
+      actualSizeBytes: 0,
+      storageName,
+      temporaryFor: volume.meta.name,
+    },
+  })
+  touchNodes(draft, migrated)
+  const vmTargetNode = state.virtualMachines.get(copier.vm ?? '')?.status.targetNode ?? ''
+  putVolume(
+    draft,
+    withStatus(volume, {
+      migration: {
+        ...copier,
+        operation,
+        stage: 'Preparing',
+        temporaryVolume,
+        targetStorageName: storageName,
+        spec,
+        bandwidthBytesPerSecond,
+        vmTargetNode,
+      },
+    }),
+  )
+  preemptOperations(draft, subject, 'move-replica', 'a storage migration')
+  return operation
+}

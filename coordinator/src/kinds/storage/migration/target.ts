@@ -1,0 +1,108 @@
+/** Chooses the spec and the replicas that a volume has after a storage migration. */
+
+import { isCode } from '@keelson/shared/errors'
+import type { Replica, Volume, VolumeSpec } from '@keelson/shared/model'
+import { demandOfVolume, placeTiebreaker, placeVolume } from '../../../placement/index.ts'
+import type { StateView } from '../../../state/index.ts'
+import { type CommandOf, notPlaceable } from '../../common/index.ts'
+import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
+import {
+  alwaysReplicates,
+  freeDrbdNodeId,
+  newReplicas,
+  newTiebreaker,
+  type PoolLocation,
+  withNewDataReplica,
+} from '../replica/allocation.ts'
+import { isEncryptedAtRest } from '../replica/encryption.ts'
+import { placeAddedReplica } from '../replica/move-target.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { checkVolumeNames, completeVolumeSpec } from '../replica/volume-record.ts'
+import { isReplicated } from '../volume/attach.ts'
+
+/** A request to migrate a volume. */
+export type MigrationRequest = Omit<CommandOf<'MigrateVolume'>, 'type'>
+
+const MAXIMUM_REPLICAS = 8
+
+/** The volume's spec after the migration. Raises INVALID_ARGUMENT and NOT_FOUND. */
+export function targetSpec(
+  state: StateView,
+  { spec }: Volume,
+  request: MigrationRequest,
+): VolumeSpec {
+  const { encrypted, nodes = [], pool, replicas = 0, storageClass } = request
+  if (replicas > MAXIMUM_REPLICAS)
+    refuseInvalid(`a volume can have at most ${MAXIMUM_REPLICAS} replicas, not ${replicas}`)
+  const isNewClass = !!storageClass && storageClass !== spec.storageClass
+  const next = completeVolumeSpec(state, {
+    ...spec,
+    storageClass: storageClass || spec.storageClass,
+    pool: pool || (isNewClass ? '' : spec.pool),
+    replicas: replicas || (isNewClass ? 0 : spec.replicas),
+    nodes: spec.nodes.length > 0 && nodes.length > 0 ? nodes.toSorted() : spec.nodes,
+    ...(encrypted && { encrypted }),
+  })
+  if (nodes.length > 0 && (nodes.length !== next.replicas || new Set(nodes).size < nodes.length))
+    refuseInvalid(`name one node for each replica: the volume would have ${next.replicas}`)
+  checkVolumeNames(state, { ...next, nodes })
+  return next
+}
+
+/**
+ * Places the new replicas on the requested nodes, or else where the old ones are. The data is
+ * written on `copyNode`. Raises RESOURCE_EXHAUSTED and FAILED_PRECONDITION.
+ */
+export function placeTarget(
+  state: StateView,
+  volume: Volume,
+  spec: VolumeSpec,
+  request: MigrationRequest,
+  copyNode: string,
+): readonly Replica[] {
+  const { meta } = volume
+  const { dryRun = false, nodes: named = [], pool, stamp, storageClass } = request
+  const nodes = (named.length > 0 ? named : dataReplicas(volume).map(({ node }) => node)).toSorted(
+    (a, b) => Number(b === copyNode) - Number(a === copyNode),
+  )
+  // Only the choice of a pool or class can take data out of encrypted pools.
+  const staysEncrypted = !pool && !storageClass && isEncryptedAtRest(state, volume)
+  const wanted = staysEncrypted ? { ...spec, encrypted: true } : spec
+  const demand = demandOfVolume({ meta, spec: wanted })
+  const first = nodes[0]!
+  if (demand.rules.nodes.length > 0 && !demand.rules.nodes.includes(first))
+    refuseVolume(volume, `is restricted to ${demand.rules.nodes.join(', ')}`)
+  // A DRBD volume stays one, because its snapshots contain DRBD's metadata.
+  const replicated =
+    spec.replicas > 1 || first !== copyNode || isReplicated(volume) || alwaysReplicates(state, spec)
+  const { places, report } = placeVolume(
+    state,
+    { ...meta, uid: stamp.uid },
+    { ...demand, replicas: 1, replicaRules: [], rules: { ...demand.rules, nodes: [first] } },
+    { explain: dryRun, replicated },
+  )
+  if (places.length === 0) throw notPlaceable(report)
+  let replicas: readonly Replica[] = newReplicas(state, places, '', replicated)
+
+  function placeNext(node = ''): PoolLocation {
+    const partial: Volume = { meta, spec: wanted, status: { ...volume.status, replicas } }
+    try {
+      return placeAddedReplica(state, partial, { dryRun, node, pool: '', stamp, volume: meta.name })
+        .place
+    } catch (error) {
+      if (node === '' || named.length > 0 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+      return placeNext()
+    }
+  }
+
+  while (replicas.length < spec.replicas)
+    replicas = withNewDataReplica(state, replicas, placeNext(nodes[replicas.length])).replicas
+  const tiebreaker = placeTiebreaker(
+    state,
+    meta,
+    demand,
+    replicas.map(({ node }) => node),
+  )
+  if (tiebreaker === '') return replicas
+  return [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
+}

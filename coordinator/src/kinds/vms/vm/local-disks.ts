@@ -1,0 +1,123 @@
+/**
+ * Takes single-replica disks along in a live migration. A storage migration first moves each one to
+ * the target node, where the guest reaches it as a diskless DRBD client. The VM then migrates as
+ * usual, so a disk and its guest never change nodes in the same step.
+ */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Operation, VirtualMachine, Volume } from '@keelson/shared/model'
+import { DISK_COPY_CAPABILITY } from '@keelson/shared/node-items'
+import { findConflict, recordProgress } from '../../../operations/index.ts'
+import {
+  createTrialState,
+  type Draft,
+  needsLocalReplica,
+  replicationProfileOf,
+  type Stamp,
+  type StateView,
+  type VmRecord,
+  type Write,
+} from '../../../state/index.ts'
+import { beginMigration, type MigrationPlan, planMigration } from '../../storage/migration/start.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { whyNotLiveMigratable } from './migratability.ts'
+
+/** The VM's volumes whose only replica is on its node. */
+export function localVolumesOf(state: StateView, { status }: VirtualMachine): readonly Volume[] {
+  return status.disks
+    .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+    .filter((volume) => dataReplicas(volume).every(({ node }) => node === status.node))
+}
+
+/** The VM as placement sees it if its local disks follow it. */
+export function withoutLocalDisks(state: StateView, vm: VirtualMachine): VirtualMachine {
+  const local = localVolumesOf(state, vm).map(({ meta }) => meta.name)
+  const disks = vm.status.disks.filter(({ volume }) => !local.includes(volume))
+  return { ...vm, status: { ...vm.status, disks } }
+}
+
+/** Why no disk of the VM can follow it, whatever the target; undefined if they can. */
+export function whyDisksCannotFollow(
+  state: StateView,
+  { status }: VirtualMachine,
+): string | undefined {
+  const node = state.nodes.get(status.node)
+  if (status.engine?.name !== LIBVIRT) return 'only libvirt VMs can take their disks along'
+  if (!node?.status.capabilities.includes(DISK_COPY_CAPABILITY))
+    return `the agent on ${status.node} is too old to copy disks`
+  if (!replicationProfileOf(node) || needsLocalReplica(node))
+    return `taking disks along needs DRBD 9 with diskless clients on ${status.node}`
+  return undefined
+}
+
+/** Whether only unreplicated disks prevent a live migration, and they can follow the VM. */
+export function needsDiskMoves(state: StateView, vm: VirtualMachine): boolean {
+  return whyNotLiveMigratable(state, vm)?.reason === 'Volumes' && !whyDisksCannotFollow(state, vm)
+}
+
+function planDiskMove(
+  state: StateView,
+  stamp: Stamp,
+  volume: Volume,
+  toNode: string,
+): MigrationPlan {
+  return planMigration(state, volume, volume.spec, {
+    stamp,
+    volume: volume.meta.name,
+    nodes: [toNode],
+  })
+}
+
+/** The local volumes as they would be on the node. Raises the refusal of any of them. */
+export function planDiskMoves(
+  state: StateView,
+  stamp: Stamp,
+  vm: VirtualMachine,
+  toNode: string,
+): readonly Write[] {
+  const trial = createTrialState(state)
+  return localVolumesOf(state, vm).map((volume) => {
+    const { migrated } = planDiskMove(trial, stamp, volume, toNode)
+    const write: Write = { kind: 'volume', id: volume.meta.name, value: migrated }
+    trial.apply([write], state.revision)
+    return write
+  })
+}
+
+/** The storage migration that the VM's migration started last, or what delays the next one. */
+export function currentDiskMove(state: StateView, vm: VmRecord): Operation | undefined {
+  const last = state.operations.get(vm.diskMoves?.operation ?? '')
+  const [next] = localVolumesOf(state, vm)
+  if (!next || (last && last.phase !== 'Succeeded')) return last
+  return findConflict(state, `volume/${next.meta.name}`, 'move-replica')?.operation ?? last
+}
+
+/** Why a disk has not reached the target; undefined while all goes well. */
+export function whyDiskMoveFailed(state: StateView, vm: VmRecord): string | undefined {
+  const { message, phase, subject } = state.operations.get(vm.diskMoves?.operation ?? '') ?? {}
+  return phase === 'Failed' || phase === 'Cancelled'
+    ? `${subject}: ${message}`
+    : vm.diskMoves?.error
+}
+
+/** Shows the progress of the disk that is moving, or else starts to move the next one. */
+export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): void {
+  const { stamp, state } = draft
+  const [volume] = localVolumesOf(state, vm)
+  const { message, phase, progressPercent, subject } = currentDiskMove(state, vm) ?? {}
+  if (phase === 'Running')
+    return recordProgress(draft, meta.name, {
+      message: `${subject}: ${message}, ${progressPercent} %`,
+    })
+  if (!volume) return
+  let diskMoves = vm.diskMoves!
+  try {
+    const plan = planDiskMove(state, stamp, volume, vm.status.targetNode)
+    diskMoves = { ...diskMoves, operation: beginMigration(draft, volume, plan, diskMoves) }
+  } catch (error) {
+    if (!(error instanceof KeelsonError)) throw error
+    diskMoves = { ...diskMoves, error: error.message }
+  }
+  draft.put('virtualMachine', vm.meta.name, { ...vm, diskMoves })
+}

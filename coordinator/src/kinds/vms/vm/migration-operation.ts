@@ -1,0 +1,97 @@
+import { type Operation, subjectName } from '@keelson/shared/model'
+import {
+  externalStep,
+  keepWaiting,
+  type NodeLoss,
+  type OperationType,
+  type Reaction,
+  recordProgress,
+  type StepResult,
+  waitsOfChild,
+} from '../../../operations/index.ts'
+import type { Draft, VmRecord } from '../../../state/index.ts'
+import {
+  advanceDiskMoves,
+  currentDiskMove,
+  localVolumesOf,
+  whyDiskMoveFailed,
+} from './local-disks.ts'
+import { liveMigrationTarget } from './migratability.ts'
+import { withoutTarget } from './migration.ts'
+import { withDerivedStatus } from './place.ts'
+import { QUORUM_FAILOVER_DELAY_MS } from './quorum-failover.ts'
+
+/** A migration between nodes. It ends on its engine's reports, or when either node is lost. */
+export const vmMigration: OperationType<VmRecord, 'MovingDisks' | 'Migrating' | 'Arrived'> = {
+  kind: 'VirtualMachineMove',
+  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
+  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
+  stageOf: ({ diskMoves, status }) =>
+    status.targetNode === '' ? 'Arrived' : diskMoves ? 'MovingDisks' : 'Migrating',
+  // Agents say how much of its memory has been copied.
+  percentOf: ({ status }) => Number(/^(\d+) % of /.exec(status.engine?.message ?? '')?.[1] ?? 0),
+  stages: {
+    MovingDisks: { Failed: failIfDiskStays, Migrating: endDiskMoves, Cancelled: cancel },
+    Migrating: {
+      Succeeded: externalStep,
+      Failed: externalStep,
+      Cancelled: cancel,
+    },
+    Arrived: {},
+  },
+  claims: ({ meta, status }) => [
+    {
+      subject: `vm/${meta.name}`,
+      activity: 'migrating',
+      description: `it is migrating from ${status.node} to ${status.targetNode}`,
+    },
+  ],
+  waitingFor: (state, vm) => [
+    ...(vm.diskMoves ? waitsOfChild(currentDiskMove(state, vm)) : []),
+    ...[vm.status.targetNode, vm.status.node].map((node) => ({
+      reason: `the VM to arrive on ${vm.status.targetNode}`,
+      node,
+    })),
+  ],
+  advance(draft, vm, operation) {
+    if (vm.diskMoves) advanceDiskMoves(draft, vm, operation)
+  },
+  onNodeLost: { MovingDisks: onNodeLost, Migrating: onNodeLost, Arrived: keepWaiting },
+  // The migration must not delay a failover.
+  nodeTimeoutMs: () => QUORUM_FAILOVER_DELAY_MS,
+  blocksWorkload: true,
+}
+
+function asStaying({ stamp, state }: Draft, vm: VmRecord): VmRecord {
+  return withDerivedStatus(state, withoutTarget(vm), stamp.now)
+}
+
+function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  return [asStaying(draft, vm)]
+}
+
+/** This starts no second guest: a failover has its own proof that the source has stopped. */
+function onNodeLost(draft: Draft, vm: VmRecord, { message, node }: NodeLoss): Reaction<VmRecord> {
+  if (node !== vm.status.node && node !== vm.status.targetNode)
+    return { action: 'continue', record: vm }
+  return { action: 'fail', record: asStaying(draft, vm), message }
+}
+
+function failIfDiskStays(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  const why = whyDiskMoveFailed(draft.state, vm)
+  return why === undefined ? undefined : [asStaying(draft, vm), why]
+}
+
+function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResult<VmRecord> {
+  const { state } = draft
+  if (localVolumesOf(state, vm).length > 0) return undefined
+  const { diskMoves, ...ready } = vm
+  // Without a live target, the guest would be restarted.
+  if (liveMigrationTarget(state, ready) === undefined)
+    return [{ ...vm, diskMoves: { ...diskMoves!, error: 'it can no longer be migrated live' } }]
+  if (currentDiskMove(state, vm)?.phase === 'Running') return undefined
+  recordProgress(draft, meta.name, {
+    message: `migrating from ${vm.status.node} to ${vm.status.targetNode}`,
+  })
+  return [ready]
+}
