@@ -1,6 +1,6 @@
 /** A tenant imports VMs over SSH, through a real coordinator and agent. */
 import { execFileSync } from 'node:child_process'
-import { rmSync, statSync } from 'node:fs'
+import { rmSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { runCli } from '../../cli/src/app/index.ts'
@@ -18,6 +18,7 @@ const SECOND_SEGMENT = `*cluster_size*offset=${64 * MIB},*`
 let cluster: EndToEnd
 let pve: SimulatedProxmox
 let shop: string
+let pool: string
 
 async function run(line: string, token = shop): Promise<Outcome> {
   const config = join(cluster.directory, 'config.yaml')
@@ -63,7 +64,8 @@ beforeAll(async () => {
   cluster = await startEndToEnd(undefined, ['--label', 'machine.keelson.io/emulation=true'])
   pve = await startProxmox(join(cluster.directory, 'pve'))
   await ok('cluster vm-engine set KubeVirt', ADMIN)
-  const pool = await poolDirectory(cluster, 'pool')
+  pool = await poolDirectory(cluster, 'pool')
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2G', 'tmpfs', pool])
   await ok(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`, ADMIN)
   await ok('tenant create shop --storage 132MiB', ADMIN)
   const token = 'cluster token create --user ada --role admin --tenant shop -o json'
@@ -86,6 +88,11 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await pve?.[Symbol.asyncDispose]()
+  if (pool) {
+    await cluster.agent.stop()
+    await cluster.detachLoops(pool)
+    execFileSync('umount', ['--lazy', pool])
+  }
   await cluster?.[Symbol.asyncDispose]()
 })
 
@@ -132,6 +139,17 @@ it('keeps a partial VM from starting, and resumes after both daemons were killed
   await expect.poll(() => run('vm list')).toMatchObject({ code: 0 })
   expect(await ok('vm import resumed --source 200')).toContain('imported, 1 MiB of data sent')
   await expectCopy('resumed-virtio0', 'local/data.raw')
+})
+
+it('reports a full pool, and resumes once it has space', async () => {
+  await importHalf('full')
+  const { bfree, blocks, bsize } = statfsSync(pool)
+  shell(`mount -o remount,size=${(blocks - bfree) * bsize + MIB / 4} ${pool}`)
+  const { stderr } = await run('vm import full --source 200')
+  shell(`mount -o remount,size=2G ${pool}`)
+  expect(stderr).toMatch(/cannot write volume "full-virtio0".*free space.*repeat the command/s)
+  await ok('vm import full --source 200')
+  await expectCopy('full-virtio0', 'local/data.raw')
 })
 
 it('notices a source that changes during the copy, and erases what it no longer has', async () => {
