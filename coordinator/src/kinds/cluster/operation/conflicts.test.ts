@@ -70,21 +70,22 @@ it('every pair of operations is refused, or both end', { timeout: 300_000 }, asy
     }
   }
   expect(lines.join('\n')).toMatchInlineSnapshot(`
-    "SnapshotCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
-    VolumeResize excludes SnapshotCreate, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
-    VolumeClone excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
-    ReplicaAdd excludes SnapshotCreate, VolumeClone, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VolumeExport
-    VolumeVerify yields to VolumeResize, ReplicaAdd, VolumeMove, VolumeRollback
-    VolumeMove excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
-    VolumeRollback excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, Rebalance, NodeDrain, PoolDrain, BackupCreate, VolumeExport
-    VirtualMachineMove excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
-    BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, VirtualMachineRollback, VirtualMachineClone
-    VirtualMachineRollback excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
-    VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport
+    "SnapshotCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
+    VolumeResize excludes SnapshotCreate, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
+    VolumeClone excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
+    ReplicaAdd excludes SnapshotCreate, VolumeClone, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VolumeExport
+    VolumeVerify yields to VolumeResize, ReplicaAdd, VolumeMove, VolumeMigration, VolumeRollback
+    VolumeMove excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
+    VolumeMigration excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue, VolumeExport
+    VolumeRollback excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, Rebalance, NodeDrain, PoolDrain, BackupCreate, VolumeExport
+    VirtualMachineMove excludes VolumeMigration, VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
+    BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, VirtualMachineRollback, VirtualMachineClone
+    VirtualMachineRollback excludes VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
+    VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport
     VirtualMachineImport excludes VolumeRollback, PoolDrain
     VirtualMachineReinstall excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineRescue
     VirtualMachineRescue excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineReinstall
-    VolumeExport excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone"
+    VolumeExport excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone"
   `)
 })
 

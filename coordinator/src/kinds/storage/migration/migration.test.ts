@@ -53,6 +53,20 @@ describe('a storage migration', () => {
     }
   })
 
+  it('leaves a volume that VM snapshots can roll back', async () => {
+    const cluster = await unreplicated(VM)
+    const { run, settle } = cluster
+    run('MigrateVolume', 'v', TO_Q)
+    settle()
+    run('CreateVmSnapshot', 'old', { name: 'old', labels: {}, virtualMachine: 'web' })
+    settle()
+    const request = { name: 'web', snapshot: 'old', restart: true, requestId: '' }
+    expect(resultOf(cluster, run('RollbackVirtualMachine', 'web', request).operation)).toMatch(
+      /^Succeeded/,
+    )
+    expect(placesOf(cluster)).toBe('a/q')
+  })
+
   it("never creates the new class's file system", async () => {
     const cluster = await unreplicated('class create ext4 --replicas 1 --filesystem ext4')
     cluster.run('MigrateVolume', 'v', { volume: 'v', storageClass: 'ext4' })
