@@ -1,7 +1,6 @@
 /** Removes leftover device nodes from the private /dev of a QEMU process. */
 import { lstat, realpath, stat, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ifExists } from '../storage/pools/index.ts'
 import { findQemuProcess } from './process.ts'
 
 /**
@@ -13,7 +12,8 @@ export async function removeStaleNode(uid: string, link: string, sysroot: string
   const [pid, device] = await Promise.all([findQemuProcess(uid, sysroot), realpath(link)])
   if (pid === undefined) return
   const path = join(sysroot, `proc/${pid}/root`, device)
-  const [own, ofQemu] = await Promise.all([stat(device), ifExists(lstat(path))])
+  // An agent that may not look into the process must still attach disks.
+  const [own, ofQemu] = await Promise.all([stat(device), lstat(path).catch(() => undefined)])
   // Without a mount namespace, both are the host's node.
   if (ofQemu?.isBlockDevice() && ofQemu.dev !== own.dev) await unlink(path)
 }

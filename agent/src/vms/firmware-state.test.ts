@@ -5,7 +5,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { openFirmwareStateStore } from './firmware-state.ts'
 import { type PerformOptions, performStep } from './perform.ts'
-import type { VmAction, VmPlanInput } from './plan-context.ts'
+import type { DomainAction, VmPlanInput } from './plan-context.ts'
 import { openVmRecordStore } from './records.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
@@ -87,11 +87,11 @@ it('resets the UEFI variables, but not the TPM, when Secure Boot is turned on', 
   expect(await nodeOf('n2').start()).toBe('sealed')
 })
 
-const DEFINE: VmAction = { type: 'Define', xml: '' }
+const DEFINE: DomainAction = { type: 'Define', xml: '' }
 const WANTED = { firmwareVolume: 'state' }
 const MIGRATED = { leaving: { node: 'n2' }, firmware: { volume: 'state' } }
 
-it.each<[string, VmAction, object, string, string]>([
+it.each<[string, DomainAction, object, string, string]>([
   ['the VM returns', DEFINE, { wanted: WANTED }, 'older', 'older'],
   ['the VM is only edited', DEFINE, { wanted: WANTED, seen: {} }, 'older', 'newer'],
   ['the VM gets its first firmware volume', DEFINE, { wanted: WANTED }, '', 'newer'],

@@ -5,11 +5,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, onTestFinished } from 'vitest'
 import { type PerformOptions, performStep } from './perform.ts'
-import type { VmAction, VmPlanInput } from './plan-context.ts'
+import type { DomainAction, VmPlanInput } from './plan-context.ts'
 import { openVmRecordStore, type VmRunRecord } from './records.ts'
 
 /** Performs a step on a frozen guest, while libvirt answers every call with this error. */
-async function notesAfter(step: VmAction, error = ''): Promise<VmRunRecord> {
+async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-perform-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const notebook = openVmRecordStore(directory)

@@ -14,7 +14,7 @@ import type { FirmwareStateStore } from './firmware-state.ts'
 import type { DomainPowerState, Libvirt } from './libvirt/index.ts'
 import type { OutgoingMigrations } from './migration/index.ts'
 import { wasOomKilled } from './oom.ts'
-import type { DiskCopyStep, VmAction, VmPlanInput } from './plan-context.ts'
+import type { DomainAction, VmPlanInput } from './plan-context.ts'
 import type { VmSwitchPorts } from './ports.ts'
 import { findQemuProcess } from './process.ts'
 import type { VmRecordStore, VmRunRecord } from './records.ts'
@@ -40,7 +40,7 @@ const NO_THAW = /guest-fsfreeze-thaw has (been disabled|not been found)/
 
 /** Carries out a step of the plan for `situation`. Raises what is against it. */
 export async function performStep(
-  step: Exclude<VmAction, DiskCopyStep>,
+  step: DomainAction,
   { bootId, firmwareStamp = '', host, isDeleted, notes, right, seen, uid, wanted }: VmPlanInput,
   { clock, departures, firmware, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
   signal: AbortSignal,

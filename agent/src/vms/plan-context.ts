@@ -80,6 +80,9 @@ export type VmAction =
   | { readonly type: 'NoteStart' }
   | { readonly type: 'NoteEnd'; readonly why: string; readonly isFailure: boolean }
 
+/** A step that is no part of a disk copy. */
+export type DomainAction = Exclude<VmAction, DiskCopyStep>
+
 /** What a plan says. */
 export interface VmPlan {
   readonly phase: ItemPhase
