@@ -69,7 +69,8 @@ export async function connectToApiServer(kubeconfig: string | 'in-cluster'): Pro
     const text = body === undefined ? undefined : JSON.stringify(body)
     const headers = {
       ...(options.headers as Record<string, string>),
-      accept: 'application/json',
+      // KubeVirt's subresources answer 406 without the wildcard.
+      accept: 'application/json, */*',
       ...(text !== undefined && {
         'content-length': Buffer.byteLength(text),
         'content-type': type ?? 'application/json',
