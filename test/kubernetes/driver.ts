@@ -30,9 +30,9 @@ export interface Driver extends AsyncDisposable {
 }
 
 /** Starts everything. The host has a pool, and is a node of Kubernetes. */
-export async function startDriver(): Promise<Driver> {
+export async function startDriver(apiServerFlags: readonly string[] = []): Promise<Driver> {
   await using started = new AsyncDisposableStack()
-  const kubernetes = started.use(await startControlPlane({ kwok: true }))
+  const kubernetes = started.use(await startControlPlane({ apiServerFlags, kwok: true }))
   const devices = join(kubernetes.directory, 'devices')
   const keelson = started.use(await startEndToEnd(undefined, ['--device-dir', devices]))
   const pool = await poolDirectory(keelson, 'pool')

@@ -1,11 +1,14 @@
 /**
  * A fake of KubeVirt and CDI, which need nodes with KVM. It accepts objects that match their
  * published types and reports the status that they would. No guest runs, and no image is fetched.
- * Its behavior follows the source of KubeVirt 1.8.4, whose files under pkg/ the comments name.
+ * Its behavior follows the source of KubeVirt 1.8.4, whose files under pkg/ the comments name, and
+ * the recordings of operators/kubevirt.operator.ts.
  */
 import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual, promisify } from 'node:util'
+import { parse } from 'yaml'
 import type { ControlPlane } from './control-plane.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: whatever the API server has.
@@ -15,6 +18,10 @@ const KUBEVIRT = '/apis/kubevirt.io/v1'
 const PAUSE_MS = 300
 /** Kubernetes knows whole seconds. */
 const now = () => new Date().toISOString().replace(/\.\d+/, '')
+
+function recording(name: string): Any {
+  return parse(readFileSync(join(import.meta.dirname, `kubevirt-recordings/${name}.yaml`), 'utf8'))
+}
 
 /** Installs the kinds of KubeVirt and CDI, made from their own types. */
 export async function installKubeVirt({ kubectl }: ControlPlane): Promise<void> {
@@ -53,7 +60,7 @@ export async function installWebhooks(plane: ControlPlane, vm: string): Promise<
     plane,
     'virtualmachines',
     `object.metadata.name == '${vm}' && object.spec.template.spec.domain.memory.guest == '512Mi'`,
-    'failure checking preference requirements: insufficient Memory resources of 512Mi provided by VirtualMachine, preference requires 1Gi',
+    recording('vm-refusal'),
   )
   await refuseWhere(
     plane,
@@ -130,8 +137,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
     const { affinity } = spec.template.spec
     if (instance && requiresRestart(spec.template.spec, instance.spec)) {
       // This suspends all live updates, including those of the affinity.
-      const message = 'a non-live-updatable field was changed in the template spec'
-      return say('Running', [{ type: 'RestartRequired', status: 'True', message }])
+      return say('Running', [recording('restart-required')])
     }
     if (instance) {
       await say('Running')

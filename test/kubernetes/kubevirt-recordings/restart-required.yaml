@@ -1,0 +1,3 @@
+type: RestartRequired
+status: "True"
+message: a non-live-updatable field was changed in the template spec
