@@ -5,20 +5,22 @@ import type { ControllerContext } from '../context.ts'
 import { createQuotaGranter } from './quota.ts'
 
 /** An API server with one namespace, and a coordinator that answers with what there is to give. */
-function cluster(answers: readonly bigint[]) {
+function cluster(answers: readonly bigint[], pods: readonly object[] = []) {
   const labels = { 'app.kubernetes.io/managed-by': 'keelson' }
   const objects = new Map<string, KubeObject>([
     ['Namespace', { metadata: { name: 'tenant-acme', labels } }],
   ])
   const asked: (bigint | undefined)[] = []
+  const reported: TenantResources[] = []
   const left = [...answers]
   const api = {
-    list: async () => [],
+    list: async ({ kind }: { kind: string }) => (kind === 'Pod' ? pods : []),
     get: async ({ kind }: { kind: string }) => objects.get(kind),
     apply: async ({ kind }: { kind: string }, object: KubeObject) =>
       void objects.set(kind, { ...objects.get(kind), ...object }),
   }
-  const grantQuota = async ({ enforced }: GrantQuotaRequest) => {
+  const grantQuota = async ({ enforced, used }: GrantQuotaRequest) => {
+    reported.push(used!)
     asked.push(enforced!.storageBytes)
     const storageBytes = left.shift()
     // The first answer takes longest.
@@ -29,6 +31,7 @@ function cluster(answers: readonly bigint[]) {
   return {
     asked,
     objects,
+    reported,
     grant: createQuotaGranter(world as unknown as ControllerContext, async () => ({
       loan: {},
       overhead: {},
@@ -56,4 +59,25 @@ it('writes the last answer last', async () => {
   expect(objects.get('ResourceQuota')).toMatchObject({
     spec: { hard: { 'requests.storage': '5' } },
   })
+})
+
+it('reports the pods that Kubernetes missed in a recount', async () => {
+  const container = { resources: { limits: { cpu: '250m', memory: '1Gi', 'nvidia.com/gpu': '1' } } }
+  const spec = {
+    containers: [container],
+    initContainers: [container, { ...container, restartPolicy: 'Always' }],
+  }
+  const pods = ['Running', 'Pending', 'Succeeded'].map((phase) => ({
+    metadata: { name: phase },
+    spec,
+    status: { phase },
+  }))
+  const { grant, objects, reported } = cluster([0n], pods)
+  const hard = { 'limits.cpu': '8', 'limits.memory': '8Gi', 'requests.nvidia.com/gpu': '8' }
+  const used = { 'limits.cpu': '500m', 'limits.memory': '5Gi', 'requests.nvidia.com/gpu': '2' }
+  objects.set('ResourceQuota', { metadata: { name: 'tenant-quota' }, status: { hard, used } })
+  await grant('tenant-acme')
+  expect(reported).toMatchObject([
+    { cpuMillis: 1000n, memoryBytes: 5n * 2n ** 30n, devices: { 'nvidia.com/gpu': 4n } },
+  ])
 })

@@ -7,7 +7,7 @@
 import type { TenantResources } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
-import { type KubeObject, NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
+import { type KubeObject, NAMESPACES, type ObjectKind, PODS } from '../../api-server/index.ts'
 import { namespaceOf, tenantNameOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
@@ -28,6 +28,7 @@ import {
   toHardLimits,
 } from './amounts.ts'
 import { type StorageClaim, sumClaimedStorage } from './claims.ts'
+import { type CountedPod, isUsedByPods, sumPodUsage } from './pods.ts'
 
 const QUOTAS: ObjectKind = {
   apiVersion: 'v1',
@@ -96,6 +97,9 @@ async function grant(
   const isStorageBounded = Object.keys(hard).some((name) => name.endsWith('requests.storage'))
   // Asked after the quota: what was let in by it is there by now.
   const claims = isStorageBounded ? await api.list<StorageClaim>(CLAIMS, { namespace }) : []
+  const arePodsBounded = Object.keys(hard).some(isUsedByPods)
+  const pods = arePodsBounded ? await api.list<CountedPod>(PODS, { namespace }) : []
+  const recounted = maxAmounts(used, sumPodUsage(pods, hard))
   const tenant = tenantNameOf(namespace)
   const lastUsed = () => cluster.tenants.all().get(tenant)?.status?.kubernetesGrant?.used
   const written = quota?.metadata.annotations?.[ALLOWANCE] ?? '{}'
@@ -104,7 +108,7 @@ async function grant(
     // A limit sent to the API server may take effect at any moment.
     enforced: parseResourceQuota(adjustAmounts(maxAmounts(asked, hard), JSON.parse(written), -1n)),
     used: parseResourceQuota(
-      maxAmounts(chargedOf(used, allowance, lastUsed), sumClaimedStorage(claims, hard)),
+      maxAmounts(chargedOf(recounted, allowance, lastUsed), sumClaimedStorage(claims, hard)),
     ),
   })
   const granted = toHardLimits(most!)
