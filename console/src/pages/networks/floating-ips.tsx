@@ -37,18 +37,18 @@ export function FloatingIps(): JSX.Element {
         </span>
       </header>
       <div class="grid">
-        <div>
-          <Section title="Reserved" note="kept when their VM is deleted">
-            <QueryView of={reserved}>
-              {({ floatingIps }) => <ReservedIpTable of={floatingIps} />}
-            </QueryView>
-          </Section>
-          <Section title="Without a reservation" note="released with their VM or router">
-            <QueryView of={ofRouters}>
-              {({ routers }) => <FloatingIpTable of={routers.flatMap(floatingIpsOf)} />}
-            </QueryView>
-          </Section>
-        </div>
+        <Section title="Reserved" note="kept when their VM is deleted">
+          <QueryView of={reserved}>
+            {({ floatingIps }) => <ReservedIpTable of={floatingIps} />}
+          </QueryView>
+        </Section>
+      </div>
+      <div class="grid">
+        <Section title="Without a reservation" note="released with their VM or router">
+          <QueryView of={ofRouters}>
+            {({ routers }) => <FloatingIpTable of={routers.flatMap(floatingIpsOf)} />}
+          </QueryView>
+        </Section>
       </div>
     </div>
   )

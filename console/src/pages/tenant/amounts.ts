@@ -36,6 +36,7 @@ const PLAIN: readonly Resource[] = [
   ['Backups', bytes, ({ backupBytes }) => backupBytes],
   ['VMs', count, ({ virtualMachines }) => virtualMachines],
   ['Networks', count, ({ networks }) => networks],
+  ['External addresses', count, ({ outsideAddresses }) => outsideAddresses],
 ]
 const GROUPS = [
   ['classStorageBytes', bytes],
