@@ -17,7 +17,7 @@ export interface HistoryLimits {
 /** Changes from `compactedRevision` + 1 up to the newest. */
 export interface History {
   readonly compactedRevision: number
-  /** Adds the effects of the next revision, which is at least `minRevision`, and wakes the watchers. */
+  /** Adds the effects of the next revision, at least `minRevision`, and wakes the watchers. */
   append(changes: readonly Change[], minRevision?: number): void
   /** See `Store.compact`. */
   compact(revision: number): void
