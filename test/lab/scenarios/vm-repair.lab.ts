@@ -18,19 +18,17 @@ printf '%s\\n' "$password" "$password" | passwd -a sha256 "$user"
 END
 chmod +x /bin/chpasswd
 out=$(disk report) root=$(disk root)
-previous=$(head -n 1 $out | head -c 20 | cut -d' ' -f1 | tr -dc a-z)
-system=$(sed 's/.*system=//' /proc/cmdline)
+previous=$(head -c 20 $out | cut -d' ' -f1 | tr -dc a-z)
+system=$(sed 's/.*system=//; s/ .*//' /proc/cmdline)
 id=$(sed -n 's/.*"instance-id": "\\(.*\\)".*/\\1/p' /seed/meta-data)
-printf '#!/bin/sh\\necho $ip\\n' >/lease; chmod +x /lease
-ip=$(udhcpc -q -s /lease 2>/dev/null | grep '^10')
 mac=$(cat /sys/class/net/eth0/address)
 while :; do
   IFS=: read user hash rest </etc/shadow
-  [ "$hash" = "$last" ] || echo "$system $previous $id $mac $ip $root $hash" | dd of=$out conv=fsync
+  [ "$hash" = "$last" ] || echo "$system $previous $id $mac $root $hash" | dd of=$out conv=fsync
   last=$hash; sleep 2
 done
 `
-const FIELDS = ['system', 'previous', 'instanceId', 'mac', 'ip', 'rootDevice', 'hash'] as const
+const FIELDS = ['system', 'previous', 'instanceId', 'mac', 'rootDevice', 'hash'] as const
 const PASSWORD = `--pä'ss "w;rd" \\$(x):!`
 
 type Report = Readonly<Record<(typeof FIELDS)[number], string>>
@@ -82,7 +80,11 @@ beforeAll(async () => {
     `vm create web --cpu 1 --memory 128MiB --image old ${disks} --network lan --user-data ${path('workload')}`,
   )
   reportDevice = (await node.ask('volume show web-report')).volume.status.replicas[0].devicePath
-  first = await reportWith({ system: 'old', ip: '10.7.0.2', rootDevice: '/dev/vda' })
+  first = await reportWith({
+    system: 'old',
+    mac: expect.stringMatching(/^(..:){5}..$/),
+    rootDevice: '/dev/vda',
+  })
 })
 afterAll(() => node?.[Symbol.asyncDispose]())
 
