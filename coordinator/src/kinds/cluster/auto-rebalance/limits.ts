@@ -30,6 +30,7 @@ const MOVING: ReadonlySet<OperationKind> = new Set([
   'Rebalance',
   'ReplicaAdd',
   'VirtualMachineMove',
+  'VolumeMigration',
   'VolumeMove',
 ] as const)
 

@@ -80,6 +80,9 @@ function waitingFor(state: StateView, { bootChange, meta, status }: VmRecord): r
   return [
     ...waitsOfChild(imageCopyOf(state, bootChange)),
     ...waitsOfChild(state.runningOperation('VirtualMachineMove', `vm/${meta.name}`)),
+    ...status.disks.flatMap(({ volume }) =>
+      waitsOfChild(state.runningOperation('VolumeMigration', `volume/${volume}`)),
+    ),
     ...(node === '' || isOnline(state, node) ? [] : [{ reason: "the VM's node", node }]),
   ]
 }

@@ -183,7 +183,8 @@ function requireChangeable(
     refuseOccupied(`VM "${name}" ${problem}: it is still being cloned`)
   requireNoConflict(state, `vm/${name}`, 'rollback', problem)
   for (const { volume } of status.disks)
-    requireNoConflict(state, `volume/${volume}`, 'start-vm', `cannot be used by VM "${name}"`)
+    for (const intent of ['start-vm', 'update'] as const)
+      requireNoConflict(state, `volume/${volume}`, intent, `cannot be used by VM "${name}"`)
   // Raises now what the shutdown would raise later.
   setPowerState(createDraft(state, stamp), name, HALTED, graceSeconds)
 }
