@@ -15,10 +15,9 @@ export function foreignView(state: StateView, tenant: string): ReadonlyMap<strin
       const { meta, spec } = record as { readonly meta: ObjectMeta; readonly spec: object }
       // Images are copied to a pool on first use, whoever uses them.
       if (kind === 'tenant' ? isWithin(id, tenant) : isOwn(meta) || isImageCopy(id)) continue
-      // A router's floating IPs are compared below, with the VMs that they lead to.
-      const { exit, ...rest } = spec as RecordTypes['router']['spec']
-      const compared = kind === 'router' ? [rest, exit?.network, exit?.keepSources] : spec
-      view.set(`${kind}/${id}`, [meta.uid, meta.labels, meta.deletionRequestedAt, compared])
+      const compared = comparedSpec(kind, spec, tenant)
+      if (compared)
+        view.set(`${kind}/${id}`, [meta.uid, meta.labels, meta.deletionRequestedAt, compared])
     }
   for (const { meta, status } of state.virtualMachines.values())
     for (const nic of isOwn(meta) ? [] : status.interfaces) {
@@ -33,6 +32,20 @@ export function foreignView(state: StateView, tenant: string): ReadonlyMap<strin
       ])
     }
   return view
+}
+
+/** The part of another owner's spec that `tenant` cannot affect; undefined if there is none. */
+function comparedSpec(kind: string, spec: object, tenant: string): object | undefined {
+  if (kind === 'router') {
+    // Its floating IPs are compared with the VMs that they lead to.
+    const { exit, ...rest } = spec as RecordTypes['router']['spec']
+    return [rest, exit?.network, exit?.keepSources]
+  }
+  if (kind !== 'schedule') return spec
+  // Deleting a child tenant removes it from schedules, and a schedule with its last tenant.
+  const { sourceTenants: all } = spec as RecordTypes['schedule']['spec']
+  const sourceTenants = all.filter((one) => one === tenant || !isWithin(one, tenant))
+  return all.length > 0 && sourceTenants.length === 0 ? undefined : { ...spec, sourceTenants }
 }
 
 /** Floating IPs and load balancer addresses that lead to a VM. */
