@@ -21,7 +21,8 @@ export interface FakeNode extends FakeImage {
   bootId: string
   /** A stage of Talos, or "off". */
   stage: string
-  isEtcdHealthy: boolean
+  /** Undefined before the first health check. */
+  isEtcdHealthy: boolean | undefined
   hasAgent: boolean
   config: string
   /** Absent after a boot from disk, until a configuration is applied. */
@@ -54,7 +55,13 @@ export function createFakeNode(address: string, changes: Partial<FakeNode> = {})
 /** All resources except the machine configuration. */
 export function resourcesOf(node: FakeNode): readonly Resource[] {
   if (node.hardware) return node.hardware.resources
-  const { hostname, isEtcdHealthy: healthy, schematic, stage } = node
+  const { hostname, isEtcdHealthy, schematic, stage } = node
+  const etcd = {
+    running: true,
+    healthy: isEtcdHealthy === true,
+    unknown: isEtcdHealthy === undefined,
+  }
+  const ready = etcd.healthy || etcd.unknown
   const extensions = [
     ...node.extensions.map((name) => ({ name, version: node.version })),
     ...(schematic ? [{ name: 'schematic', version: schematic, author: 'Image Factory' }] : []),
@@ -63,8 +70,8 @@ export function resourcesOf(node: FakeNode): readonly Resource[] {
   return [
     resource('HostnameStatuses.net.talos.dev', 'hostname', { hostname }, 'network'),
     resource('SecurityStates.talos.dev', 'securitystate', { secureBoot: false }),
-    resource('MachineStatuses.runtime.talos.dev', 'machine', { stage, status: { ready: healthy } }),
-    resource('Services.v1alpha1.talos.dev', 'etcd', { running: true, healthy, unknown: false }),
+    resource('MachineStatuses.runtime.talos.dev', 'machine', { stage, status: { ready } }),
+    resource('Services.v1alpha1.talos.dev', 'etcd', etcd),
     ...extensions.map((metadata, index) =>
       resource('ExtensionStatuses.runtime.talos.dev', String(index), { metadata }),
     ),

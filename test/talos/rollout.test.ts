@@ -62,9 +62,11 @@ it.each<[string, Partial<FakeNode>, string]>([
   [APPLY, { stage: 'off' }, '192.0.2.3: the node does not answer'],
   [APPLY, { stage: 'booting' }, '192.0.2.3: Talos is booting'],
   [APPLY, { isEtcdHealthy: false }, 'would lose quorum; bring talos-3 back'],
+  [APPLY, { isEtcdHealthy: undefined }, "192.0.2.3: Kubernetes' etcd is still starting"],
   [APPLY, { hasAgent: true }, 'needs its coordinator'],
   [`${APPLY} --context other`, {}, 'no context "other"'],
   ['talos apply --kind LVM', {}, 'pass --yes'],
+  [UPGRADE, { isEtcdHealthy: false }, 'all etcd members healthy; bring talos-3 back'],
   [UPGRADE, { version: 'v1.12.6' }, 'one minor version at a time'],
   [UPGRADE, { schematic: undefined }, 'not from the Image Factory'],
   [UPGRADE, { schematic: 'a'.repeat(64) }, '192.0.2.3: error pulling image'],
@@ -77,6 +79,12 @@ it.each<[string, Partial<FakeNode>, string]>([
   expect(stderr).toContain(message)
   expect(code).not.toBe(0)
   expect(talos.log).toEqual([])
+})
+
+it('refuses to upgrade a control plane of two nodes, as Talos would', async () => {
+  talos.nodes = talos.nodes.slice(0, 2)
+  const { stderr } = await keelson.run(`${UPGRADE} --node 192.0.2.1 --dry-run`)
+  expect(stderr).toContain('a control plane of two nodes; add a third')
 })
 
 it.each([APPLY, UPGRADE])('%s names the missing role', async (command) => {

@@ -68,9 +68,19 @@ export async function readMachine(talos: TalosConnection): Promise<TalosMachine>
 
 /** Whether the node's member of Kubernetes' etcd is healthy; undefined if it runs none. */
 export async function readEtcdHealth(talos: TalosConnection): Promise<boolean | undefined> {
+  const etcd = await readEtcdService(talos)
+  return etcd && asBoolean(etcd, 'healthy') === true
+}
+
+/** Whether that member runs but has had no health check yet. Talos calls such a node ready. */
+export async function isEtcdStarting(talos: TalosConnection): Promise<boolean> {
+  const etcd = (await readEtcdService(talos)) ?? {}
+  return asBoolean(etcd, 'running') === true && asBoolean(etcd, 'unknown') === true
+}
+
+async function readEtcdService(talos: TalosConnection): Promise<Spec | undefined> {
   const services = await talos.list('runtime', 'Services.v1alpha1.talos.dev')
-  const etcd = services.find(({ id }) => id === 'etcd')
-  return etcd && asBoolean(etcd.spec, 'healthy') === true
+  return services.find(({ id }) => id === 'etcd')?.spec
 }
 
 /** The boot ID, which the node's agent reports too. Needs os:admin. */

@@ -3,10 +3,18 @@ import { hostOf } from '@keelson/shared/model'
 import { MachineServiceService } from '@keelson/shared/talos-api'
 import type { TalosCluster } from './cluster.ts'
 import type { TalosConnection } from './connection.ts'
-import { readEtcdHealth, readMachine, readTalosBootId, type TalosMachine } from './machine.ts'
+import {
+  isEtcdStarting,
+  readEtcdHealth,
+  readMachine,
+  readTalosBootId,
+  type TalosMachine,
+} from './machine.ts'
 
 /** A change that takes effect with a reboot. */
 export interface TalosChange {
+  /** Whether Talos applies its stricter rule for upgrades to Kubernetes' etcd. */
+  readonly isUpgrade?: boolean
   /** Makes the change and starts the reboot. */
   start(talos: TalosConnection): Promise<unknown>
   /** Throws if the node has returned without the change. */
@@ -43,7 +51,7 @@ export function createTalosRestart(
         const machine = await readMachine(talos)
         if ((await readTalosBootId(talos)) !== bootId)
           return `the Talos API at ${address} belongs to a different server`
-        return whyUnsafe(cluster, talos, machine)
+        return whyUnsafe(cluster, talos, machine, change)
       }),
 
     restart: (bootId, whyNot = async () => []) =>
@@ -52,7 +60,7 @@ export function createTalosRestart(
         // The response to an earlier request may have been lost.
         if (LEAVING_STAGES.includes(machine.stage) || (await readTalosBootId(talos)) !== bootId)
           return []
-        const problem = await whyUnsafe(cluster, talos, machine)
+        const problem = await whyUnsafe(cluster, talos, machine, change)
         const reasons = problem ? [problem] : await whyNot()
         if (reasons.length > 0) return reasons
         before = { ...machine, bootId }
@@ -74,21 +82,31 @@ export function createTalosRestart(
   }
 }
 
-/** Talos checks etcd before an upgrade, but not before a reboot. */
+/** Talos does not check etcd before a reboot, and would refuse an upgrade only after our drain. */
 async function whyUnsafe(
   cluster: TalosCluster,
   talos: TalosConnection,
   machine: TalosMachine,
+  { isUpgrade }: TalosChange,
 ): Promise<string> {
   if (machine.stage !== 'running') return `Talos is ${machine.stage}`
-  if (!machine.isEtcdHealthy) return ''
+  if (await isEtcdStarting(talos)) return "Kubernetes' etcd is still starting"
+  // Read again: its first health check may have ended since `machine` was read.
+  const isHealthy = await readEtcdHealth(talos)
+  if (isUpgrade && isHealthy === false) return "Kubernetes' etcd is not healthy"
+  if (!isHealthy) return ''
   const { messages } = await talos.call(MachineServiceService.etcdMemberList, {})
-  const voters = (messages[0]?.members ?? []).filter(({ isLearner }) => !isLearner)
+  const members = messages[0]?.members ?? []
+  if (isUpgrade && members.length === 2)
+    return 'Talos does not upgrade a control plane of two nodes; add a third'
+  const voters = members.filter(({ isLearner }) => !isLearner)
   const down: string[] = []
   for (const { hostname, peerUrls } of voters) {
     const address = hostOf(new URL(peerUrls[0]!).host)
     if (!(await cluster.on(address, readEtcdHealth).catch(() => false))) down.push(hostname)
   }
+  if (isUpgrade && down.length > 0)
+    return `Talos upgrades only with all etcd members healthy; bring ${down.join(', ')} back first`
   // With one or two members, no reboot keeps the quorum, and waiting would not help.
   if (down.length === 0 || (voters.length - down.length - 1) * 2 > voters.length) return ''
   return `Kubernetes' etcd would lose quorum; bring ${down.join(', ')} back first`

@@ -40,8 +40,8 @@ export async function rollOut(
   const changing = nodes.filter(({ change }) => change)
   const problems: string[] = []
   // Unchanged nodes count too: the previous run may have stopped at one of them.
-  for (const { address, bootId } of changing.length > 0 ? nodes : []) {
-    const problem = await createTalosRestart(cluster, address).check(bootId)
+  for (const { address, bootId, change } of changing.length > 0 ? nodes : []) {
+    const problem = await createTalosRestart(cluster, address, change).check(bootId)
     if (problem) problems.push(`${address}: ${problem}`)
   }
   refuseProblems(problems)

@@ -56,6 +56,7 @@ function planUpgrade(before: TalosMachine, installer: Installer): PlannedChange 
   const pull = { namespace: ContainerdNamespace.NS_SYSTEM, reference: image }
   return {
     summary: image,
+    isUpgrade: true,
     prepare: (talos) => talos.call(MachineServiceService.imagePull, pull, PULL_TIMEOUT_MS),
     start: (talos) => talos.call(MachineServiceService.upgrade, { image }, PULL_TIMEOUT_MS),
     async verify(machine) {
