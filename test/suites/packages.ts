@@ -20,6 +20,7 @@ const OVN = ['agent/src/networks/ovn', 'agent/src/vms/metadata', 'test/machines'
 const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
 /** Tests on the Kubernetes node with real pods. */
 const PODS = ['test/kubernetes/node']
+const TALOS_GUEST = 'test/talos/guest'
 
 const COMMON_TOOLS: readonly Tool[] = [
   ['losetup', 'mount', AGENTS],
@@ -28,7 +29,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['pkill', 'procps', AGENTS],
   ['mkfs.ext4', 'e2fsprogs', ['test/e2e', WALKTHROUGHS, ...FILE_SYSTEMS]],
   ['as', 'binutils', ['test/machines']],
-  ['mkfs.xfs', 'xfsprogs', [...FILE_SYSTEMS, 'test/machines']],
+  ['mkfs.xfs', 'xfsprogs', [TALOS_GUEST, ...FILE_SYSTEMS, 'test/machines']],
   ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
   ['xz', 'xz-utils', ['agent/src/storage/images']],
   ['zstd', 'zstd', ['agent/src/storage/images']],
@@ -40,7 +41,15 @@ const COMMON_TOOLS: readonly Tool[] = [
   [
     'etcd',
     'etcd-server',
-    ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes', 'test/opentofu', 'test/released'],
+    [
+      'coordinator',
+      'test/chaos',
+      'test/e2e',
+      'test/kubernetes',
+      'test/opentofu',
+      'test/released',
+      TALOS_GUEST,
+    ],
   ],
   ['restic', 'restic', ['coordinator', 'test/']],
   ['protoc', 'protobuf-compiler', [WALKTHROUGHS]],
@@ -67,7 +76,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ],
   ['/usr/libexec/tangd', 'tang', ['test/lab/scenarios/luks']],
   ['swtpm', 'swtpm', ['test/lab/scenarios/luks']],
-  ['sfdisk', 'fdisk', ['test/lab/scenarios/autoactivation']],
+  ['sfdisk', 'fdisk', [TALOS_GUEST, 'test/lab/scenarios/autoactivation']],
   ['etcdctl', 'etcd-client', ['test/lab/scenarios/talos-etcd']],
   ['faketime', 'faketime', ['test/chaos']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],
@@ -79,11 +88,11 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['ovn-controller', 'ovn-host', OVN],
   ['iperf3', 'iperf3', ['test/bench/networks']],
   // Guests boot with it, and have no libraries.
-  ['busybox', 'busybox-static', [...SWITCHES, ...PODS, 'test/lab/uml']],
+  ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, 'test/lab/uml']],
   ['ethtool', 'ethtool', SWITCHES],
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],
-  ['qemu-system-x86_64', 'qemu-system-x86', GUESTS],
+  ['qemu-system-x86_64', 'qemu-system-x86', [...GUESTS, TALOS_GUEST]],
   ['swtpm_setup', 'swtpm-tools', ['agent/src/vms']],
   ['/usr/share/OVMF', 'ovmf', GUESTS],
   ['syslinux', 'syslinux', GUESTS],

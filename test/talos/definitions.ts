@@ -43,11 +43,18 @@ const FIELDS: Readonly<Record<string, string>> = {
     'bootedWithUKI moduleSignatureEnforced',
   'ExtensionStatuses.runtime.talos.dev': 'image metadata',
   'ExtensionStatuses.runtime.talos.dev metadata': 'name version author description compatibility',
+  'ExtensionStatuses.runtime.talos.dev metadata compatibility': 'talos',
+  'ExtensionStatuses.runtime.talos.dev metadata compatibility talos': 'version',
   'MachineStatuses.runtime.talos.dev': 'stage status',
   'MachineStatuses.runtime.talos.dev status': 'ready unmetConditions',
   'Services.v1alpha1.talos.dev': 'running healthy unknown',
   'TimeStatuses.v1alpha1.talos.dev': 'synced epoch syncDisabled',
 }
+
+/** The types that Keelson reads. */
+export const RESOURCE_TYPES: readonly string[] = Object.keys(FIELDS).filter(
+  (place) => !place.includes(' '),
+)
 
 /** Fields of a resource that Talos does not have, with their place; none for a true one. */
 export function unpublishedFields(place: string, spec: unknown): readonly string[] {

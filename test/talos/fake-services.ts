@@ -1,4 +1,4 @@
-/** The methods of the fake Talos API, with the roles and errors of Talos 1.10 to 1.14. */
+/** The methods of the fake Talos API, with the roles and errors in recorded/answers.yaml. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { status } from '@grpc/grpc-js'
@@ -94,7 +94,7 @@ export function readingMethods(state: FakeTalosState): Record<string, FakeMethod
       requireRole(state, 'os:admin')
       if (path === '/proc/sys/kernel/random/boot_id')
         return [{ bytes: Buffer.from(`${node.bootId}\n`) }]
-      return fail(status.UNKNOWN, `stat ${path}: no such file or directory`)
+      return fail(status.NOT_FOUND, `stat ${path}: no such file or directory`)
     },
     etcdMemberList() {
       const members = state.nodes.map(({ address, hostname }) => ({
@@ -109,8 +109,11 @@ export function readingMethods(state: FakeTalosState): Record<string, FakeMethod
 
 /** The methods of the machine API that change a node. */
 export function changingMethods(state: FakeTalosState): Record<string, FakeMethod> {
-  const pull = (image: string): FakeImage =>
-    state.images.get(image) ?? fail(status.NOT_FOUND, `error pulling image: ${image}: not found`)
+  function pull(image: string, code: status, context: string): FakeImage {
+    const cause = `failed to resolve reference "${image}": ${image}: not found`
+    const message = `${context}: 1 error(s) occurred:\n\tfailed to pull image "${image}": ${cause}`
+    return state.images.get(image) ?? fail(code, message)
+  }
 
   async function restart(node: FakeNode, stage: string, image?: FakeImage): Promise<void> {
     node.stage = stage
@@ -138,7 +141,7 @@ export function changingMethods(state: FakeTalosState): Record<string, FakeMetho
     },
     imagePull(_, { reference }: { reference: string }) {
       requireRole(state, 'os:operator')
-      pull(reference)
+      pull(reference, status.NOT_FOUND, 'error pulling image')
     },
     reboot(node) {
       requireRole(state, 'os:operator')
@@ -146,7 +149,8 @@ export function changingMethods(state: FakeTalosState): Record<string, FakeMetho
     },
     upgrade(node, { image }: { image: string }) {
       requireRole(state, 'os:admin')
-      void restart(node, 'upgrading', pull(image))
+      const installer = pull(image, status.UNKNOWN, `error validating installer image "${image}"`)
+      void restart(node, 'upgrading', installer)
     },
   }
 }

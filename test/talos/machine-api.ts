@@ -99,7 +99,8 @@ function proxied(
       const [wanted] = [...call.metadata.get('node'), ...call.metadata.get('nodes')]
       const node = state.nodes.find(({ address }) => wanted === undefined || address === wanted)
       if (!node || node.stage === 'off') fail(status.UNAVAILABLE, 'no route to that node')
-      requireRole(state, 'os:reader')
+      // The backup role may list etcd's members too.
+      if (method !== methods.etcdMemberList) requireRole(state, 'os:reader')
       const response = await method(node, call.request)
       if (respond) return respond(null, response ?? {})
       for (const message of response as unknown[]) call.write(message)

@@ -1,15 +1,12 @@
 /** Real talosctl merges and validates the patches, and speaks to the fake API. It runs offline. */
-import { execFile } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { createFakeNode } from './fake-node.ts'
 import { type FakeTalos, startFakeTalos } from './machine-api.ts'
+import { createTalosctl, type Talosctl } from './talosctl.ts'
 import { createWorkstation, type Workstation } from './workstation.ts'
 
-const run = promisify(execFile)
 const GENERATE =
   'gen config test https://127.0.0.1:6443 --with-secrets secrets.yaml --force --output-types controlplane,worker'
 
@@ -17,12 +14,7 @@ const stack = new AsyncDisposableStack()
 const node = createFakeNode('127.0.0.1', { extensions: ['drbd', 'zfs'], version: 'v1.12.6' })
 let talos: FakeTalos
 let keelson: Workstation
-let program: string
-
-async function talosctl(line: string): Promise<string> {
-  const env = { HOME: keelson.path(''), TALOSCONFIG: keelson.path('talosconfig') }
-  return (await run(program, line.split(' '), { cwd: env.HOME, env })).stdout
-}
+let talosctl: Talosctl
 
 const validated = new Set<string>()
 async function validate(config: string): Promise<void> {
@@ -36,10 +28,10 @@ const read = (name: string): Promise<string> => readFile(keelson.path(name), 'ut
 const parse = (config: string) => parseAllDocuments(config).map((document) => document.toJS())
 
 beforeAll(async () => {
-  program = (await run(join(import.meta.dirname, 'get-talosctl'))).stdout.trim()
   talos = stack.use(await startFakeTalos([node]))
   talos.validate = validate
   keelson = stack.use(await createWorkstation(talos.talosconfig))
+  talosctl = await createTalosctl(keelson.path(''))
   await talosctl('gen secrets')
 })
 afterAll(() => stack.disposeAsync())

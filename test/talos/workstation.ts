@@ -15,13 +15,16 @@ export interface Workstation extends AsyncDisposable {
 }
 
 /** Polls five times as often. */
-const clock: Clock = {
+const FAST_CLOCK: Clock = {
   now: systemClock.now,
   after: (ms, act) => systemClock.after(ms === 1_000 ? 200 : ms, act),
 }
 
 /** Keelson's context is the file `config.yaml`, if a test creates it. */
-export async function createWorkstation(talosconfig: string): Promise<Workstation> {
+export async function createWorkstation(
+  talosconfig: string,
+  clock: Clock = FAST_CLOCK,
+): Promise<Workstation> {
   const directory = await temporaryDirectory()
   const path = (name: string): string => join(directory.path, name)
   const env = { TALOSCONFIG: path('talosconfig'), KEELSON_CONFIG: path('config.yaml') }

@@ -36,5 +36,10 @@ export async function releaseDrbdAtShutdown(
 async function isShuttingDown(runner: CommandRunner): Promise<boolean> {
   const limits = { timeoutMs: TIMEOUT_MS, maxOutputBytes: 64 * 2 ** 20 }
   const { stdout } = await runner.run({ file: 'dmesg', args: [], ...limits })
-  return /^\d+ phase/.test([...stdout.matchAll(SEQUENCE)].at(-1)?.[1] ?? '')
+  return announcesShutdown(stdout)
+}
+
+/** Whether a kernel log ends within one of Talos' shutdown sequences. */
+export function announcesShutdown(kernelLog: string): boolean {
+  return /^\d+ phase/.test([...kernelLog.matchAll(SEQUENCE)].at(-1)?.[1] ?? '')
 }
