@@ -3,7 +3,7 @@ kind: MySQL
 plural: mysqls
 prefix: mysql-
 description: A replicated MariaDB database with backups.
-testStatus: Simulated
+testStatus: Tested
 
 spec:
   replicas:
@@ -86,7 +86,32 @@ spec:
       s3Region: { type: string, maxLength: 100, default: us-east-1, description: S3 region. }
       s3AccessKey: { type: string, maxLength: 1000, default: "", description: S3 access key. }
       s3SecretKey: { type: string, maxLength: 1000, default: "", description: S3 secret key. }
+  bootstrap:
+    description: >-
+      Restore a backup into this new app, with backup.s3AccessKey and backup.s3SecretKey. Cannot change.
+    properties:
+      enabled: { type: boolean, default: false, description: Restore a backup. }
+      s3Bucket:
+        {
+          type: string,
+          maxLength: 1000,
+          default: "",
+          description: backup.s3Bucket of the source app.,
+        }
+      s3Region: { type: string, maxLength: 100, default: us-east-1, description: S3 region. }
+      recoveryTime:
+        type: string
+        maxLength: 20
+        pattern: ^([0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}Z)?$
+        default: ""
+        description: >-
+          Selects the backup nearest to this time, before or after, such as 2030-01-31T02:00:00Z;
+          empty selects the latest.
 rules:
+  - rule: "!self.bootstrap.enabled || self.bootstrap.s3Bucket.matches('^(https?://)?[^/]+/[^/]+')"
+    message: bootstrap.s3Bucket has to name a server and a bucket, such as s3.example.org/bucket
+  - rule: self.bootstrap == oldSelf.bootstrap
+    message: bootstrap cannot change, since a restore overwrites data; restore into a new app
   - rule: "!self.backup.enabled || self.backup.s3Bucket.matches('^(https?://)?[^/]+/[^/]+')"
     message: backup.s3Bucket has to name a server and a bucket, such as s3.example.org/bucket
   - rule: >-
@@ -102,8 +127,25 @@ values:
   sizes: ${sizing(spec.resources, spec.resourcesPreset)}
   # The server itself needs some 60 MiB; connections and joins need their part of the rest.
   bufferPool: ${max(bytesOf(sizes.limits.memory) / 5 * 3 - 62914560, 8388608)}
-  bucket: '${spec.backup.s3Bucket.split("://")}'
-  place: '${bucket[bucket.size() - 1].split("/", 3)}'
+  paths:
+    $for use in ["backup", "bootstrap"]:
+      ${use}: '${spec[use].s3Bucket.split("://")[?1].orValue(spec[use].s3Bucket).split("/", 3)}'
+  stores:
+    $for use, path in paths:
+      ${use}:
+        endpoint: ${path[0]}
+        bucket: ${path[?1]}
+        prefix: ${given(path[?2].orValue(""))}
+        region: ${spec[use].s3Region}
+        tls: { enabled: '${!spec[use].s3Bucket.startsWith("http://")}' }
+        accessKeyIdSecretKeyRef: { name: "${name}-backup-s3", key: accessKey }
+        secretAccessKeySecretKeyRef: { name: "${name}-backup-s3", key: secretKey }
+  # A Job holds the whole dump and its compressed copy on the node, and is evicted above this limit.
+  dumpSizes:
+    requests: ${sizing({}, "t1.small").requests}
+    limits: >-
+      ${merged(sizing({}, "t1.small").limits,
+      {"ephemeral-storage": string(max(bytesOf(spec.size) * 3, bytesOf("2Gi")))})}
   outside:
     { type: LoadBalancer, externalTrafficPolicy: Local, allocateLoadBalancerNodePorts: false }
   conditions: ${live.?cluster.?status.?conditions.orValue([])}
@@ -126,8 +168,28 @@ values:
   stuckGrants: >-
     ${live.?grants.?items.orValue([])
     .filter(one, has(one.metadata.deletionTimestamp) && "ALL PRIVILEGES" in one.spec.privileges)}
+  isRestored: >-
+    ${"restoreDone" in live || conditions.exists(c, c.type == "BackupRestored" && c.status == "True")}
+  awaitsRestore: ${spec.bootstrap.enabled && !isRestored}
+  # The operator would apply users and grants just before the restore overwrites them.
+  databases: "${awaitsRestore ? dyn({}) : spec.databases}"
+  # If the operator's object is deleted, its replacement must not restore over the volumes again.
+  hasRestoreSource: >-
+    ${spec.bootstrap.enabled &&
+    (!isRestored || "apps.keelson.io/restore" in live.?cluster.?metadata.?annotations.orValue({}))}
+  # A dump replaces all accounts, but the operator and replicas need this app's passwords. Listed
+  # users lose the rights that they had; their names are hashed because this goes through a shell.
+  restoreScript: >-
+    CREATE TABLE IF NOT EXISTS mysql.keelson_accounts AS SELECT * FROM mysql.global_priv;
+    source /dev/stdin;
+    REPLACE INTO mysql.global_priv SELECT * FROM mysql.keelson_accounts;
+    DELETE FROM mysql.db WHERE SHA2(User, 256) IN ('${spec.users.map(user, sha256(user)).join("','")}');
+    DROP TABLE mysql.keelson_accounts;
+    FLUSH PRIVILEGES
 
 reads:
+  $if spec.bootstrap.enabled:
+    restoreDone: { apiVersion: v1, kind: ConfigMap, metadata: { name: "${name}-restored" } }
   grants: { apiVersion: k8s.mariadb.com/v1alpha1, kind: Grant, metadata: { labels: "${labels}" } }
   servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "${name}" } }
   # The operator makes it for the Backup.
@@ -151,9 +213,20 @@ objects:
     kind: MariaDB
     metadata:
       name: ${name}
-      $if expiresLogs:
-        annotations: { apps.keelson.io/binlogs: expire }
+      annotations:
+        $if expiresLogs: { apps.keelson.io/binlogs: expire }
+        $if hasRestoreSource: { apps.keelson.io/restore: "true" }
     spec:
+      $if hasRestoreSource:
+        bootstrapFrom:
+          s3: ${stores.bootstrap}
+          targetRecoveryTime: ${given(spec.bootstrap.recoveryTime)}
+          restoreJob:
+            resources: ${dumpSizes}
+            args:
+              - --max-allowed-packet=1G
+              - --abort-source-on-error
+              - --execute="${restoreScript}"
       replicas: ${spec.replicas}
       replicasAllowEvenNumber: true
       image: docker.io/library/mariadb:${releases[spec.version]}
@@ -193,6 +266,9 @@ objects:
       $if spec.external && spec.replicas > 1:
         primaryService: ${outside}
 
+  $if spec.bootstrap.enabled && isRestored:
+    restored: { apiVersion: v1, kind: ConfigMap, metadata: { name: "${name}-restored" } }
+
   # Disks that the operator makes would stay when the app goes, and the next of its name would begin
   # with them: here they become the app's. Those of servers that went may have what others lack:
   # they stay as spare disks.
@@ -222,7 +298,7 @@ objects:
           resources: { requests: { storage: "${spec.size}" } }
 
   $for user, settings in spec.users:
-    $if user != "root":
+    $if user != "root" && !awaitsRestore:
       user-${user}:
         apiVersion: k8s.mariadb.com/v1alpha1
         kind: User
@@ -235,7 +311,7 @@ objects:
           passwordSecretKeyRef: { name: "${name}-credentials", key: "${user}" }
           maxUserConnections: ${settings.maxUserConnections}
 
-  $for database, settings in spec.databases:
+  $for database, settings in databases:
     database-${database}:
       apiVersion: k8s.mariadb.com/v1alpha1
       kind: Database
@@ -269,7 +345,7 @@ objects:
         <<: *grant
         spec: { <<: *rights, privileges: [ALL PRIVILEGES], grantOption: true }
 
-  $if spec.backup.enabled:
+  $if spec.backup.enabled || spec.bootstrap.enabled:
     s3:
       apiVersion: v1
       kind: Secret
@@ -277,6 +353,7 @@ objects:
       stringData:
         accessKey: ${spec.backup.s3AccessKey}
         secretKey: ${spec.backup.s3SecretKey}
+  $if spec.backup.enabled && !awaitsRestore:
     backup:
       apiVersion: k8s.mariadb.com/v1alpha1
       kind: Backup
@@ -287,17 +364,9 @@ objects:
         mariaDbRef: { name: "${name}" }
         schedule: { cron: "${spec.backup.schedule}" }
         maxRetention: 720h
-        resources: ${sizing({}, "t1.small")}
+        resources: ${dumpSizes}
         compression: gzip
-        storage:
-          s3:
-            endpoint: ${place[0]}
-            bucket: ${place[1]}
-            prefix: '${given(place.size() > 2 ? place[2] : "")}'
-            region: ${spec.backup.s3Region}
-            tls: { enabled: '${!spec.backup.s3Bucket.startsWith("http://")}' }
-            accessKeyIdSecretKeyRef: { name: "${name}-backup-s3", key: accessKey }
-            secretAccessKeySecretKeyRef: { name: "${name}-backup-s3", key: secretKey }
+        storage: { s3: "${stores.backup}" }
 
 # The operator ends an admin's Grant with "REVOKE ALL PRIVILEGES, GRANT OPTION ON", a syntax error.
 # With the privileges listed one by one, the statement is valid.
@@ -331,7 +400,7 @@ patches:
 
 ready: >-
   live.cluster.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
-  live.servers.spec.replicas == spec.replicas &&
+  !awaitsRestore && live.servers.spec.replicas == spec.replicas &&
   live.servers.spec.template.spec.containers.exists(c,
   c.image.endsWith(releases[spec.version]) && hasLimits(c, sizes))
 progress: >-
@@ -340,6 +409,9 @@ progress: >-
   : conditions.filter(c, c.type == "Ready").map(c, c.?message.orValue("")).join()}
 
 warnings:
+  - $for user, settings in spec.users:
+      - $if user != "root" && settings.password.matches("['\\\\]"): >-
+          the operator cannot set a password with ' or a backslash: change users.${user}.password
   - $if spec.replicas > 1 && !expiresLogs: >-
       binary logs never expire and will fill the volumes: set binlogRetentionHours, which restarts
       the servers

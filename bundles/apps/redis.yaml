@@ -3,7 +3,7 @@ kind: Redis
 plural: redises
 prefix: redis-
 description: Redis with automatic failover through Sentinel.
-testStatus: Simulated
+testStatus: Tested
 
 spec:
   replicas:

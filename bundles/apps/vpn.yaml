@@ -3,7 +3,7 @@ kind: VPN
 plural: vpns
 prefix: vpn-
 description: A VPN for users of Outline and other Shadowsocks clients.
-testStatus: Untested
+testStatus: Tested
 
 spec:
   replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }

@@ -75,6 +75,22 @@ describe('NATS', () => {
   })
 })
 
+it("MongoDB quotes its operator's error", () => {
+  const status = { state: 'error', message: 'Error: check safe defaults', ready: 3, size: 3 }
+  expect(renderer('mongodb')({}, { cluster: { status } }).progress).toBe(
+    '3 of 3 servers are ready; the operator reports: Error: check safe defaults',
+  )
+})
+
+it.each([
+  ['2.11.1', 'v1', /set version to v2$/],
+  ['1.3.20', 'v3', /set version to v1$/],
+  ['2.11.1', 'v3', /are ready$/],
+])('OpenSearch reports whether its operator changes %s to %s', (running, version, progress) => {
+  const live = { cluster: { status: { version: running } } }
+  expect(renderer('opensearch')({ version }, live).progress).toMatch(progress)
+})
+
 describe('MariaDB', () => {
   const render = renderer('mariadb')
 
@@ -91,6 +107,27 @@ describe('MariaDB', () => {
     const older = render({ version: 'v10.11' }, { grants: { items } })
     expect(JSON.stringify(older.patches)).not.toContain('SHOW CREATE')
   })
+
+  it('restores once, before it creates users or takes backups', () => {
+    const store = { enabled: true, s3Bucket: 'https://s3.example.org/backups/a/b' }
+    const spec = { backup: store, bootstrap: store, users: { ann: {} }, databases: { shop: {} } }
+    const first = render(spec)
+    expect([...first.objects.keys()]).toEqual(['credentials', 'cluster', 'copy', 's3'])
+    expect(text(first, 'cluster')).toContain('"s3.example.org","bucket":"backups","prefix":"a/b"')
+    const later = render(spec, { ...applied(first), restoreDone: {} })
+    expect(text(later, 'cluster')).toBe(text(first, 'cluster'))
+    expect(text(later, 'backup')).toContain(`"ephemeral-storage":"${30 * 2 ** 30}"`)
+    expect(text(render(spec, { restoreDone: {} }), 'cluster')).not.toContain('restoreJob')
+  })
+
+  it.each(["it's", 'a\\b'])(
+    'warns that the operator does not escape the password %s',
+    (password) => {
+      expect(render({ users: { ann: { password }, bob: {} } }).warnings).toEqual([
+        expect.stringContaining('change users.ann.password'),
+      ])
+    },
+  )
 
   it('expires binary logs, but restarts existing servers only on request', () => {
     expect(text(render({}, applied(render({}))), 'cluster')).toContain('logs_seconds=259200')

@@ -5,12 +5,15 @@ import { installKeelson, startNode, type TestNode } from '../node/index.ts'
 import { httpCacheTests, tcpBalancerTests } from './apps/balancers.ts'
 import { ferretDbTests } from './apps/ferretdb.ts'
 import { kamajiTests } from './apps/kamaji.ts'
+import { mariaDbBackupTests, mariaDbTests } from './apps/mariadb.ts'
 import { installMonitoringKinds } from './apps/metrics.ts'
 import { natsTests } from './apps/nats.ts'
 import { postgresBackupTests, postgresTests } from './apps/postgres.ts'
+import { redisTests } from './apps/redis.ts'
 import { seaweedFsTests } from './apps/seaweedfs.ts'
 import { serverTests } from './apps/servers.ts'
 import { createTenant, type Tenant } from './apps/tenant.ts'
+import { vpnTests } from './apps/vpn.ts'
 
 let node: TestNode
 let tenant: Tenant
@@ -50,6 +53,10 @@ describe.concurrent.each([
   ['Postgres', postgresTests],
   ['Postgres backups', postgresBackupTests],
   ['FerretDB', ferretDbTests],
+  ['MariaDB', mariaDbTests],
+  ['MySQL backups', mariaDbBackupTests],
+  ['Redis', redisTests],
+  ['VPN', vpnTests],
   ['Kamaji', kamajiTests],
   ['servers without their operators', serverTests],
 ] as const)('%s', (_, declare) => {

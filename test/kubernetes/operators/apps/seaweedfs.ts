@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { expect, it } from 'vitest'
 import { addImage, type TestNode } from '../../node/index.ts'
-import { schemalessDefinition } from '../../published-kinds.ts'
+import { installCertificateKinds } from './cert-manager.ts'
 import { installCloudNativePg, issueCertificate } from './cloudnative-pg.ts'
 import { expectScrape } from './metrics.ts'
 import {
@@ -18,11 +18,9 @@ import {
 } from './tenant.ts'
 
 const prepare = once(async (node: TestNode) => {
-  const group = 'cert-manager.io/v1'
   await addImage(node, { name: 'docker.io/chrislusf/seaweedfs:4.31', conda: ['seaweedfs=4.18'] })
   await installCloudNativePg(node)
-  if ((await node.ask('GET', `/apis/${group}`)).status === 404)
-    await node.apply(...['Certificate', 'Issuer'].map((kind) => schemalessDefinition(group, kind)))
+  await installCertificateKinds(node)
 })
 
 /** Creates a SeaweedFS app with one server of each kind. */

@@ -1,6 +1,6 @@
 /**
- * Apps whose operators do not run here. Their servers get the rendered settings and grants in the
- * way that the operator passes them on.
+ * Servers without their operators or supplied parts. They get the rendered settings and grants in
+ * the way that the operator passes them on.
  */
 import { join } from 'node:path'
 import { expect, it } from 'vitest'

@@ -28,7 +28,7 @@ export interface TestApp {
   status(): Promise<Answer['body']>
   /** Deletes the app's pods that match a label selector, and waits for their replacements. */
   killPods(selector?: string): Promise<void>
-  /** Deletes the app, and waits until its pods, claims, volumes and Services are gone. */
+  /** Deletes the app, and waits until its pods, claims, volumes and other objects are gone. */
   remove(): Promise<void>
 }
 
@@ -138,9 +138,15 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
     },
     async remove() {
       const claims = await list(tenant(), 'persistentvolumeclaims', labels)
+      const { objects } = await app.status()
       expect((await ask('DELETE', path)).status).toBe(200)
       for (const resource of ['pods', 'services', 'persistentvolumeclaims'])
         await eventually(() => list(tenant(), resource, labels)).toEqual([])
+      const kinds = new Set<string>()
+      for (const { apiVersion, kind } of objects)
+        if (apiVersion.includes('.')) kinds.add(`${kind}.${apiVersion.split('/')[0]}`)
+      const query = ['get', ['pods', ...kinds].join(), '-n', NAMESPACE, '-l', labels, '-oname']
+      await eventually(() => tenant().node.kubectl(...query)).toEqual('')
       for (const { spec } of claims.filter((claim) => claim.spec.volumeName)) {
         const volume = `/api/v1/persistentvolumes/${spec.volumeName}`
         await eventually(async () => (await tenant().node.ask('GET', volume)).status).toEqual(404)
