@@ -105,7 +105,9 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['iptables', 'iptables', PODS],
   ['mmdebstrap', 'mmdebstrap', [...PODS, 'test/lab/containers', 'test/lab/uml']],
   ['openssl', 'openssl', [...PODS, 'test/lab/scenarios/talos-etcd']],
+  ['mariadb', 'mariadb-client-core', ['test/kubernetes/operators']],
   ['psql', 'postgresql-client', ['test/kubernetes/operators']],
+  ['redis-cli', 'redis-tools', ['test/kubernetes/operators']],
   ['runc', 'runc', PODS],
   ['/usr/lib/cni/bridge', 'containernetworking-plugins', PODS],
 ]
