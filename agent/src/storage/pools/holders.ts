@@ -6,6 +6,8 @@ import { findMounts, type Mount } from './mounts.ts'
 
 /** A brief probe of a device, such as udev's after each change, ends within this time. */
 const LOOK_MS = 500
+/** One at a time, each process would wait for its own turn of a busy event loop. */
+const PROCESSES_PER_BATCH = 32
 
 /** One sentence per holder of `/dev/loop3`; never empty. */
 export async function describeHolders(devicePath: string): Promise<string[]> {
@@ -51,15 +53,20 @@ function swapsOf(swaps: string, devicePath: string): string[] {
 export async function findOpeners(devicePath: string): Promise<string[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   const found: string[] = []
-  for (const pid of pids) {
-    if (Number(pid) === process.pid) continue
-    const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => [])
-    const targets = await Promise.all(
-      descriptors.map((fd) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => '')),
-    )
-    if (!targets.includes(devicePath)) continue
-    const command = await readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '?')
-    found.push(`open by process ${pid} (${command.trim()})`)
+  while (pids.length > 0) {
+    const batch = pids.splice(0, PROCESSES_PER_BATCH).map((pid) => describeOpener(pid, devicePath))
+    found.push(...(await Promise.all(batch)).flat())
   }
   return found
+}
+
+async function describeOpener(pid: string, devicePath: string): Promise<string[]> {
+  if (Number(pid) === process.pid) return []
+  const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => [])
+  const targets = await Promise.all(
+    descriptors.map((fd) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => '')),
+  )
+  if (!targets.includes(devicePath)) return []
+  const command = await readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '?')
+  return [`open by process ${pid} (${command.trim()})`]
 }
