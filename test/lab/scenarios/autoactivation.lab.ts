@@ -13,7 +13,11 @@ import { startTang } from './key-servers.ts'
 
 const DEVICES = '/run/keelson/volumes'
 const PLAIN_POOLS = ['thin', 'thick']
-const DISKS = [...PLAIN_POOLS, 'vault'].map((name) => ({ name, sizeBytes: 2 ** 28 }))
+const ADDED_DISKS = PLAIN_POOLS.map((pool) => `${pool}2`)
+const DISKS = [...PLAIN_POOLS, ...ADDED_DISKS, 'vault'].map((name) => ({
+  name,
+  sizeBytes: 2 ** 28,
+}))
 const LVM_SETTINGS = new URL('../../../deploy/image/lvmlocal.conf', import.meta.url)
 
 /** Prints the disk of a Talos guest. The node has no sfdisk. */
@@ -133,6 +137,19 @@ it('converts the pools of an earlier release while their volumes are open', asyn
   await startAgent()
   await n1.waitFor('sleep 5; lvs --noheadings -o lv_attr >/tmp/flags && ! grep -v k /tmp/flags')
   await expectContents()
+})
+
+it.each(PLAIN_POOLS)('adds a disk to the converted %s pool', async (pool) => {
+  const device = await n1.ok(`basename $(realpath ${n1.disk(`${pool}2`)})`)
+  await keelson(`disk adopt n1/${device} --pool ${pool}`)
+  await expect
+    .poll(
+      async () => Number((await keelson(`pool show n1/${pool}`)).storagePool.status.totalBytes),
+      { interval: 10_000 },
+    )
+    .toBeGreaterThan(2 ** 28)
+  await keelson(`volume create ${pool}-later --size 8MiB --replicas 1 --pool ${pool}`)
+  await write(`${pool}-later`, 'gpt')
 })
 
 it('creates an encrypted pool', async () => {

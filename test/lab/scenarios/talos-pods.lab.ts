@@ -1,11 +1,12 @@
 /** Kubernetes' scheduler keeps pods with their replicas on the DRBD of Talos 1.12. */
+import { DRIVER } from '@keelson/shared/csi'
 import { expect, it } from 'vitest'
 import { register, startDriver } from '../../kubernetes/driver.ts'
 import { claimOf, podOf } from '../../kubernetes/objects.ts'
 import { installTools } from '../../suites/packages.ts'
 import { startSimulatedNodes } from '../../talos/simulated-cluster.ts'
 
-it('schedules a pod on a node only once a replica has moved there', async () => {
+it('schedules pods only on nodes that can attach their volumes', async () => {
   installTools(['test/kubernetes'])
   await using stack = new AsyncDisposableStack()
   const driver = stack.use(await startDriver())
@@ -40,9 +41,34 @@ it('schedules a pod on a node only once a replica has moved there', async () => 
     .poll(() => show('pod/second', '.status.conditions[0].message'))
     .toMatch(/2 node.*affinity/)
 
+  // A PersistentVolume without a node affinity, as earlier releases created them.
+  await keelson('volume create old --size 64MiB --replicas 2')
+  const old = { ...data, name: 'old' }
+  const spec = {
+    accessModes: ['ReadWriteOnce'],
+    capacity: { storage: '64Mi' },
+    claimRef: { namespace: 'default', name: 'old' },
+    csi: { driver: DRIVER, volumeHandle: 'old' },
+    storageClassName: 'replicated',
+  }
+  await apply(
+    { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'old' }, spec },
+    claimOf(old),
+  )
+  await expect.poll(() => show('pv/old', '.spec.nodeAffinity')).not.toBe('')
+  await apply(podOf('third', [old]))
+  // Those two nodes are n3 and the test machine, which has no replica either.
+  await expect
+    .poll(() => show('pod/third', '.status.conditions[0].message'))
+    .toMatch(/2 node.*affinity/)
+
   const volume = await show('pvc/data', '.spec.volumeName')
   await addPool('n3')
   await expect.poll(() => keelson(`volume move ${volume} --from n1 --to n3`)).toBeDefined()
   await expect.poll(() => show('pod/second', '.spec.nodeName')).toBe('n3')
   await expect.poll(() => show('node/n1', '.metadata.labels')).not.toContain(volume)
+
+  expect(await show('pod/third', '.spec.nodeName')).toBe('')
+  await kubectl('uncordon', 'n1')
+  await expect.poll(() => show('pod/third', '.spec.nodeName')).toBe('n1')
 })
