@@ -104,6 +104,7 @@ describe('what completion offers', () => {
       'clone',
       'export',
       'move',
+      'migrate',
       'replica',
       'resync',
       'verify',
