@@ -112,7 +112,10 @@ describe('a drain', () => {
     const reboot = await run(`node can-reboot ${node}`)
     expect(reboot.stdout + reboot.stderr).toContain(disks[0].volume)
     expect(reboot.stdout + reboot.stderr).not.toContain('image-')
-    expect((await run(`node drain ${node} --dry-run`)).stdout).toContain('keelson vm stop web')
+    // With DRBD 9, the running VM could also take its disks along.
+    const plan = await run(`node drain ${node} --dry-run`)
+    expect(plan).toMatchObject({ code: 0, stdout: expect.stringContaining('vm/web') })
+    expect(plan.stdout).not.toContain('keelson vm stop')
     await keelson('vm stop web')
     await untilVm('web', 'STOPPED')
     await keelson(`node drain ${node}`)
