@@ -37,7 +37,8 @@ it('is reproduced on an empty cluster by its export', async () => {
 })
 
 it('is reproduced by the output of list, even with --no-wait', async () => {
-  const lists = await Promise.all(KINDS.map((kind) => source.ok(`${kind} list -o yaml`)))
+  const lists: string[] = []
+  for (const kind of KINDS) lists.push(await source.ok(`${kind} list -o yaml`))
   const listed = lists.join('---\n')
   await using target = await startCluster()
   expect(await target.run('apply --no-wait', listed)).toMatchObject({
