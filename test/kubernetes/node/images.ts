@@ -79,12 +79,13 @@ export async function addImage(node: Node, spec: ImageSpec): Promise<void> {
   await node.exec('ctr', 'images', 'label', name, `spec=${key}`)
 }
 
-/** Imports `name` as the node's image `from` with more files. */
+/** Imports `name` as the node's image `from` with more files, and changes to its OCI config. */
 export async function extendImage(
   node: Node,
   name: string,
   from: string,
   files: Readonly<Record<string, string>>,
+  overrides: object = {},
 ): Promise<void> {
   const read = async (digest: string) =>
     JSON.parse(await node.exec('ctr', 'content', 'get', digest))
@@ -93,6 +94,7 @@ export async function extendImage(
   if (!digest) throw new Error(`the test node has no image ${from}`)
   const manifest = await read(digest)
   const { config, rootfs } = await read(manifest.config.digest)
+  Object.assign(config, overrides)
   const base = { config, layers: manifest.layers, diffIds: rootfs.diff_ids }
   await importLayer(node, name, base, (directory) => copyInto(directory, files))
 }
@@ -126,7 +128,7 @@ async function importLayer(
   }
 
   await fill(at('root'))
-  await runCommand('tar', ['--numeric-owner', '-cf', at('blob'), '-C', at('root'), '.'])
+  await runCommand('tar', ['--numeric-owner', '--xattrs', '-cf', at('blob'), '-C', at('root'), '.'])
   const layer = await addBlob('layer.v1.tar')
   const config = await addBlob('config.v1+json', {
     architecture: 'amd64',

@@ -14,7 +14,8 @@ import { type RunOptions, runCommand } from './command.ts'
 import { addImage } from './images.ts'
 import { PAUSE } from './stand-ins.ts'
 
-const CTL = join(import.meta.dirname, 'ctl')
+/** The script that controls a node. */
+export const CTL = join(import.meta.dirname, 'ctl')
 /** The node's name, in Kubernetes and in Keelson. */
 export const NODE_NAME = 'node-1'
 
@@ -51,6 +52,21 @@ export async function startNode(kept = process.env.KEELSON_TEST_NODE): Promise<T
     await resources.disposeAsync()
     throw error
   }
+}
+
+/** A node without a control plane. */
+export type WorkerNode = Pick<TestNode, 'exec' | 'root'> & AsyncDisposable
+
+/** Adds `node-2` to the cluster. Beside a kept node, it is kept in DIRECTORY-2. */
+export async function joinSecondNode(first: TestNode): Promise<WorkerNode> {
+  await using starting = new AsyncDisposableStack()
+  const root = process.env.KEELSON_TEST_NODE ? `${first.root}-2` : await temporaryRoot(starting)
+  await runCommand(CTL, [root, 'join', first.root])
+  const exec: TestNode['exec'] = (...command) => runCommand(CTL, [root, 'exec', ...command])
+  await addImage({ exec, root }, PAUSE)
+  await first.kubectl('wait', '--for=condition=Ready', 'node/node-2', '--timeout=5m')
+  const resources = starting.move()
+  return { exec, root, [Symbol.asyncDispose]: () => resources.disposeAsync() }
 }
 
 /** A watchdog removes the node when its input closes, so also if this process is killed. */
