@@ -27,22 +27,28 @@ spec:
 
 values:
   sizes: ${sizing(spec.resources, "t1.small")}
+  hasStore: >-
+    ${labels.all(key, live.?dataStore.?metadata.?labels[?key].orValue("") == labels[key])}
   members: ${live.?members.?items.orValue([])}
   # The operator gives a new version, size or resources only to new members.
   outdated: >-
     ${members.filter(one, one.spec.version != spec.version || !hasLimits(one.spec, sizes) ||
     bytesOf(one.spec.storage.size) != bytesOf(spec.size))}
   oldest: "${outdated.size() > 0 ? outdated[0].spec : dyn({})}"
-  readyMembers: ${live.?cluster.?status.?readyMembers.orValue(0)}
-  isSettled: >-
-    ${readyMembers == spec.replicas && members.size() == spec.replicas &&
-    members.all(one, !has(one.metadata.deletionTimestamp) && one.?status.?isVoter.orValue(false))}
+  voters: >-
+    ${members.filter(one, !has(one.metadata.deletionTimestamp) &&
+    one.?status.?isVoter.orValue(false)).size()}
+  # The operator also counts learners, which neither vote nor take writes.
+  readyMembers: ${min(live.?cluster.?status.?readyMembers.orValue(0), voters)}
+  isSettled: ${readyMembers == spec.replicas && members.size() == spec.replicas}
   nextStep: >-
     ${outdated.size() == 0 || !isSettled ? "" : spec.replicas == 1
     ? ": set replicas to 3, so that the member can be replaced"
     : ": replace one with kubectl delete etcdmember " + outdated[0].metadata.name}
 
 reads:
+  dataStore:
+    { apiVersion: kamaji.clastix.io/v1alpha1, kind: DataStore, metadata: { name: "${tenant}" } }
   members:
     apiVersion: etcd-operator.cozystack.io/v1alpha2
     kind: EtcdMember
@@ -137,8 +143,9 @@ objects:
         # Kamaji gives each cluster a user with rights of its own, which count only with this.
         auth: { enabled: true, rootCredentialsSecretRef: { name: "${name}-root" } }
 
-  # Clusters find it by the namespace of the etcd that serves them.
-  $if platform.?tenant.?etcd.orValue("") == tenant:
+  # Clusters find it by the namespace of the etcd that serves them, and go on using it when the
+  # tenant turns its etcd off.
+  $if platform.?tenant.?etcd.orValue("") == tenant || hasStore:
     store:
       apiVersion: kamaji.clastix.io/v1alpha1
       kind: DataStore
@@ -169,7 +176,7 @@ objects:
         selector: { matchLabels: "${labels}" }
         podMetricsEndpoints: [{ port: metrics }]
 
-ready: readyMembers == spec.replicas && outdated.size() == 0
+ready: isSettled && outdated.size() == 0
 progress: >-
   ${readyMembers} of ${spec.replicas} servers are ready${outdated.size() == 0 ? ""
   : ", " + string(outdated.size()) + " with an earlier version, size or resources"}${nextStep}

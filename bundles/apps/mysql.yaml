@@ -171,6 +171,15 @@ values:
   isRestored: >-
     ${"restoreDone" in live || conditions.exists(c, c.type == "BackupRestored" && c.status == "True")}
   awaitsRestore: ${spec.bootstrap.enabled && !isRestored}
+  isRunning: ${conditions.exists(c, c.type == "Ready" && c.status == "True")}
+  # Changes during which the operator goes on reporting "Running".
+  pending: >-
+    ${awaitsRestore ? "the backup is being restored"
+    : live.?servers.?spec.?replicas.orValue(0) != spec.replicas
+    ? "the number of servers is changing to " + string(spec.replicas)
+    : live.servers.spec.?template.?spec.?containers.orValue([]).exists(c,
+    c.image.endsWith(releases[spec.version]) && hasLimits(c, sizes)) ? ""
+    : "the servers are being updated"}
   # The operator would apply users and grants just before the restore overwrites them.
   databases: "${awaitsRestore ? dyn({}) : spec.databases}"
   # If the operator's object is deleted, its replacement must not restore over the volumes again.
@@ -398,14 +407,11 @@ patches:
           - UPDATE
           - $if !spec.version.startsWith("v10."): SHOW CREATE ROUTINE
 
-ready: >-
-  live.cluster.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
-  !awaitsRestore && live.servers.spec.replicas == spec.replicas &&
-  live.servers.spec.template.spec.containers.exists(c,
-  c.image.endsWith(releases[spec.version]) && hasLimits(c, sizes))
+ready: isRunning && pending == ""
 progress: >-
   ${staleClaims.size() > 0
   ? "new replicas need empty volumes: kubectl delete pvc " + staleClaims.join(" ")
+  : isRunning && pending != "" ? pending
   : conditions.filter(c, c.type == "Ready").map(c, c.?message.orValue("")).join()}
 
 warnings:

@@ -20,7 +20,7 @@ spec:
       type: string,
       enum: [v4.2, v4.1, v4.0, v3.13],
       default: v4.2,
-      description: Version; upgrade one version at a time.,
+      description: Version; upgrade one version at a time. Downgrades are not supported.,
     }
   size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
@@ -54,6 +54,13 @@ spec:
 
 values:
   releases: { v4.2: "4.2.4", v4.1: "4.1.8", v4.0: "4.0.9", v3.13: "3.13.7" }
+  # An older server does not start on the data of a newer one. An unfinished upgrade can be undone.
+  newer: >-
+    ${live.?servers.?status.?currentRevision.orValue("") !=
+    live.?servers.?status.?updateRevision.orValue("") ? []
+    : releases.filter(one, one > spec.version && live.?servers.?spec.?template.?spec.?containers
+    .orValue([]).exists(c, c.image.contains("rabbitmq:" + releases[one])))}
+  release: ${releases[newer[?0].orValue(spec.version)]}
 
   # Those that are there stay, such as Cozystack's.
   passwords:
@@ -79,10 +86,15 @@ values:
     ${live.?service.?spec.?type.orValue("") == "LoadBalancer" &&
     !("apps.keelson.io/auth" in live.?cluster.?metadata.?annotations.orValue({}))}
   isOpen: ${spec.external && spec.?allowAnonymous.orValue(wasOpen)}
+  # New labels in the pod template would restart the servers of an earlier release.
+  hasPodLabels: >-
+    ${!("before" in live) || labels.all(key, key in
+    live.before.spec.?override.?statefulSet.?spec.?template.?metadata.?labels.orValue({}))}
   conditions: ${live.?cluster.?status.?conditions.orValue([])}
   refusals: ${conditions.filter(c, c.type == "ReconcileSuccess" && c.status == "False")}
 
 reads:
+  before: { apiVersion: rabbitmq.com/v1beta1, kind: RabbitmqCluster, metadata: { name: "${name}" } }
   servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "${name}-server" } }
   service: { apiVersion: v1, kind: Service, metadata: { name: "${name}" } }
   $for user in spec.users:
@@ -106,7 +118,7 @@ objects:
       $if bytesOf(spec.size) <= bytesOf("2Gi"):
         rabbitmq: { additionalConfig: "disk_free_limit.absolute = ${bytesOf(spec.size) / 4}" }
       replicas: ${spec.replicas}
-      image: docker.io/library/rabbitmq:${releases[spec.version]}-management
+      image: docker.io/library/rabbitmq:${release}-management
       resources: ${sizing(spec.resources, spec.resourcesPreset)}
       persistence: { storage: "${spec.size}", storageClassName: "${given(spec.storageClass)}" }
       affinity:
@@ -120,7 +132,12 @@ objects:
         statefulSet:
           spec:
             template:
-              metadata: { labels: { policy.cozystack.io/allow-to-apiserver: "true" } }
+              metadata:
+                labels:
+                  policy.cozystack.io/allow-to-apiserver: "true"
+                  $if hasPodLabels:
+                    $for key, value in labels:
+                      ${key}: ${value}
               spec: { containers: [] }
         $if spec.external:
           service:
@@ -207,9 +224,10 @@ patches:
 
 ready: >-
   conditions.exists(c, c.type == "AllReplicasReady" && c.status == "True") &&
-  refusals.size() == 0 && rotating.size() == 0
+  refusals.size() == 0 && rotating.size() == 0 && newer.size() == 0
 progress: >-
-  ${rotating.size() > 0 ? "the password of " + rotating[0] + " is being changed"
+  ${newer.size() > 0 ? "RabbitMQ cannot be downgraded: set version to " + newer[0]
+  : rotating.size() > 0 ? "the password of " + rotating[0] + " is being changed"
   : (refusals.size() > 0 ? refusals : conditions.filter(c, c.type == "AllReplicasReady"))
   .map(c, c.?message.orValue("")).join()}
 
@@ -245,7 +263,7 @@ monitoring:
       unit: ops
 
 show:
-  version: ${releases[spec.version]}
+  version: ${release}
   storage: ${spec.replicas} × ${spec.size}
   secrets:
     - ${name}-default-user

@@ -1,7 +1,7 @@
 /** The built-in apps against the behavior of their operators, and across an upgrade. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { type Instance, loadApp, type Rendered } from './index.ts'
+import { APP_KIND, APP_NAME, type Instance, loadApp, type Rendered } from './index.ts'
 
 type Fields = Instance['spec']
 
@@ -138,6 +138,15 @@ describe('MariaDB', () => {
     expect(text(changed, 'cluster')).toContain('logs_seconds=3600')
   })
 
+  it.each([
+    [3, 'the number of servers is changing to 2'],
+    [2, 'the servers are being updated'],
+  ])('names the pending change while %d servers are Running', (replicas, progress) => {
+    const conditions = [{ type: 'Ready', status: 'True', message: 'Running' }]
+    const live = { cluster: { status: { conditions } }, servers: { spec: { replicas } } }
+    expect(render({}, live)).toMatchObject({ isReady: false, progress })
+  })
+
   it('names the claim of a removed replica when it blocks a new one', () => {
     const claim = { metadata: { ownerReferences: [{}] } }
     const live = { 'disk-1': claim, 'disk-2': claim, servers: { spec: { replicas: 2 } } }
@@ -189,6 +198,26 @@ describe('RabbitMQ', () => {
     }
   })
 
+  it('labels its pods, without restarting those of an earlier release', () => {
+    const labels = { [APP_KIND]: 'RabbitMQ', [APP_NAME]: 'a' }
+    const spec = { override: { statefulSet: { spec: { template: { metadata: { labels } } } } } }
+    const before = applied(render({})).cluster
+    expect(applied(render({}, { before })).cluster).toMatchObject({ spec })
+    const upgraded = render({}, { before: { spec: {} } })
+    expect(applied(upgraded).cluster).not.toMatchObject({ spec })
+  })
+
+  it.each([
+    ['2', '4.2.4', 'RabbitMQ cannot be downgraded: set version to v4.2'],
+    ['1', '4.1.8', ''],
+  ])('undoes only an unfinished upgrade: revision %s of 2', (currentRevision, image, progress) => {
+    const spec = { template: { spec: { containers: [{ image: 'rabbitmq:4.2.4-management' }] } } }
+    const servers = { spec, status: { currentRevision, updateRevision: '2' } }
+    const rendered = render({ version: 'v4.1' }, { servers })
+    expect(text(rendered, 'cluster')).toContain(image)
+    expect(rendered.progress).toBe(progress)
+  })
+
   it('lowers the disk alarm on a small volume, and warns of risky specs', () => {
     expect(text(render({ size: '1Gi' }), 'cluster')).toContain(`absolute = ${2 ** 28}`)
     expect(text(render({}), 'cluster')).not.toContain('disk_free_limit')
@@ -231,6 +260,22 @@ describe('Etcd', () => {
       })
     },
   )
+
+  it('does not count a learner as ready', () => {
+    const members = { items: [member, member, { ...member, status: {} }] }
+    expect(render({}, { ...live(3), members })).toMatchObject({
+      isReady: false,
+      progress: '2 of 3 servers are ready',
+    })
+  })
+
+  it.each([
+    ['a', true],
+    ['other', false],
+  ])("keeps only its own DataStore without the tenant's setting: %s", (name, isKept) => {
+    const dataStore = { metadata: { labels: { [APP_KIND]: 'Etcd', [APP_NAME]: name } } }
+    expect(render({}, { dataStore }).objects.has('store')).toBe(isKept)
+  })
 
   it('never suggests deleting a member that quorum needs', () => {
     expect(render({ size: '8Gi' }, live(3, 2)).progress).not.toContain('delete')
