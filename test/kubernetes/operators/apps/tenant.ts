@@ -89,6 +89,15 @@ export async function list(
   return (await ask('GET', `${CORE}/${plural}?labelSelector=${selector}`)).body.items
 }
 
+/** The claims that have these labels, or that pods with these labels mount. */
+async function claimsOf(tenant: Tenant, labels: string): Promise<Answer['body'][]> {
+  const claims = await list(tenant, 'persistentvolumeclaims', labels)
+  const volumes = (await list(tenant, 'pods', labels)).flatMap(({ spec }) => spec.volumes ?? [])
+  const mounted = volumes.map((volume) => volume.persistentVolumeClaim?.claimName)
+  const all = await list(tenant, 'persistentvolumeclaims', '')
+  return [...claims, ...all.filter(({ metadata }) => mounted.includes(metadata.name))]
+}
+
 /** Runs curl in the node's network. */
 export function curl({ node }: Tenant, ...args: readonly string[]): Promise<string> {
   return node.run('curl', ['--silent', '--show-error', '--fail', '--max-time', '60', ...args])
@@ -137,7 +146,7 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
       await app.reaches(/^Ready/)
     },
     async remove() {
-      const claims = await list(tenant(), 'persistentvolumeclaims', labels)
+      const claims = await claimsOf(tenant(), labels)
       const { objects } = await app.status()
       expect((await ask('DELETE', path)).status).toBe(200)
       for (const resource of ['pods', 'services', 'persistentvolumeclaims'])
