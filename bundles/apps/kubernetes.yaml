@@ -270,6 +270,9 @@ values:
   host: '${spec.host in hosts ? spec.host : domain == "" ? "" : name + "." + domain}'
   pages: ${spec.addons.ingressNginx.hosts.filter(one, one in hosts)}
   address: ${name}.${tenant}.svc
+  # A cluster stays on the etcd that has its data, even if the Tenant changes.
+  dataStore: >-
+    ${live.?currentControlPlane.?spec.?dataStoreName.or(platform.?tenant.?etcd).orValue("")}
   isProxied: ${ingress != "" && host != ""}
   kubeconfig: { secretRef: { name: "${name}-admin-kubeconfig", key: super-admin.svc } }
   # Each group's templates; their names change with them, as nobody may change a template.
@@ -757,6 +760,7 @@ values:
       $for deployment in [live[?("nodes-" + group)].orValue({})]:
         ${group}:
           ready: ${deployment.?status.?readyReplicas.orValue(0)}
+          replicas: ${live[?("scale-" + group)].?spec.?replicas.orValue(0)}
           isUpdated: >-
             ${deployment.?status.?observedGeneration.orValue(0)
             == deployment.?metadata.?generation.orValue(1)
@@ -772,9 +776,17 @@ values:
   controlPlaneProgress: >-
     ${live.?controlPlane.?status.?readyReplicas.orValue(0)} of ${spec.controlPlane.replicas}
     control plane replicas are ready
+  vmProblems:
+    - $for machine in live.?machines.?items.orValue([]):
+        - $for condition in machine.?status.?conditions.orValue([]):
+            - $if condition.type == "VMProvisioned" && condition.?message.orValue("") != "": "; VM ${machine.metadata.name}: ${condition.message}"
   # Why the cluster is not ready, in the order in which it comes up.
   pending:
-    - $if platform.?tenant.?etcd.orValue("") == "": "no Etcd serves this tenant: set etcd: true in its Tenant"
+    - $if dataStore == "": "no Etcd serves this tenant: set etcd: true in its Tenant"
+    - $for condition in live.?controlPlane.?status.?conditions.orValue([]):
+        - $if condition.status == "False":
+            - $if condition.type == "TenantControlPlaneCreated": ${condition.message}
+            - $if condition.type == "TenantControlPlaneAddressReady" && !isProxied: the API server's LoadBalancer Service ${name} has no address yet
     - $if !live.?controlPlane.?status.?ready.orValue(false): ${controlPlaneProgress}
     - $if live.?cluster.?status.?phase.orValue("") != "Provisioned": Cluster API has not provisioned the cluster
     - $if runs.size() < 2 || int(runs[1]) < wanted: the control plane is being upgraded to ${release}
@@ -799,8 +811,20 @@ values:
 
 reads:
   kubeconfig: { apiVersion: v1, kind: Secret, metadata: { name: "${name}-admin-kubeconfig" } }
-  # A group without nodes grows only if it is known what a node would have.
+  currentControlPlane:
+    apiVersion: controlplane.cluster.x-k8s.io/v1alpha1
+    kind: KamajiControlPlane
+    metadata: { name: "${name}" }
+  machines:
+    apiVersion: infrastructure.cluster.x-k8s.io/v1alpha1
+    kind: KubevirtMachine
+    metadata: { labels: { cluster.x-k8s.io/cluster-name: "${name}" } }
   $for group, own in spec.nodeGroups:
+    scale-${group}:
+      apiVersion: cluster.x-k8s.io/v1beta1
+      kind: MachineDeployment
+      metadata: { name: "${groups[group].id}" }
+    # A group without nodes grows only if it is known what a node would have.
     $if own.resources.?cpu.orValue("") == "":
       type-${group}:
         apiVersion: instancetype.kubevirt.io/v1beta1
@@ -828,22 +852,35 @@ objects:
   infrastructure:
     apiVersion: infrastructure.cluster.x-k8s.io/v1alpha1
     kind: KubevirtCluster
-    # Kamaji says where the API server is.
-    metadata: { name: "${name}", annotations: { cluster.x-k8s.io/managed-by: kamaji } }
+    metadata:
+      name: ${name}
+      annotations:
+        # Kamaji says where the API server is.
+        cluster.x-k8s.io/managed-by: kamaji
+        # Cluster API refuses an object that has another controller.
+        apps.keelson.io/adopted: "true"
     spec: {}
 
-  $if platform.?tenant.?etcd.orValue("") != "":
+  $if dataStore != "":
     controlPlane:
       apiVersion: controlplane.cluster.x-k8s.io/v1alpha1
       kind: KamajiControlPlane
       metadata:
         name: ${name}
-        # A name that holds inside of this cluster, and rights that no RBAC takes away.
-        annotations: { kamaji.clastix.io/kubeconfig-secret-key: super-admin.svc }
+        annotations:
+          # A name that holds inside of this cluster, and rights that no RBAC takes away.
+          kamaji.clastix.io/kubeconfig-secret-key: super-admin.svc
+          # The provider takes the first owner for the Cluster.
+          apps.keelson.io/adopted: "true"
       spec:
         version: ${release}
         replicas: ${spec.controlPlane.replicas}
-        dataStoreName: ${platform.tenant.etcd}
+        dataStoreName: ${dataStore}
+        # Kamaji's default is the same for cluster kubernetes-b of tenant a and cluster b of its
+        # child a-kubernetes.
+        $if name.contains("-kubernetes-"):
+          dataStoreSchema: ${tenant}.${name}
+          dataStoreUsername: ${tenant}.${name}
         kubelet: { cgroupfs: systemd, preferredAddressTypes: [InternalIP, ExternalIP] }
         network:
           serviceType: '${isProxied ? "ClusterIP" : "LoadBalancer"}'
@@ -1167,8 +1204,25 @@ objects:
                       pathType: Prefix
                       backend: { service: { name: "${name}-ingress-nginx", port: { name: https } } }
 
-# The CSI driver and the load balancer controller create these without an owner.
+# The autoscaler does not shrink a busy group to a lowered maximum, and ignores a maximum of 0.
+patches:
+  - $for group, own in spec.nodeGroups:
+      - $if nodes[group].replicas > own.maxReplicas:
+          apiVersion: cluster.x-k8s.io/v1beta1
+          kind: MachineDeployment
+          metadata: { name: "${groups[group].id}" }
+          spec: { replicas: "${own.maxReplicas}" }
+
 cleanup:
+  # The app stays until its VMs and its data in etcd are gone: a deleted tenant removes its Etcd
+  # next, and a new cluster may take the name.
+  - apiVersion: cluster.x-k8s.io/v1beta1
+    kind: Cluster
+    labels: { cluster.x-k8s.io/cluster-name: "${name}" }
+  - apiVersion: kamaji.clastix.io/v1alpha1
+    kind: TenantControlPlane
+    labels: { cluster.x-k8s.io/cluster-name: "${name}" }
+  # The CSI driver and the load balancer controller create these without an owner.
   - apiVersion: v1
     kind: Service
     labels: { cluster.x-k8s.io/cluster-name: "${name}" }
@@ -1181,7 +1235,7 @@ cleanup:
 
 ready: pending.size() == 0
 progress: >-
-  ${pending.size() > 0 ? pending[0] : controlPlaneProgress}${
+  ${pending.size() > 0 ? pending[0] : controlPlaneProgress}${vmProblems[?0].orValue("")}${
   spec.host == "" || spec.host == host ? "" : "; its host is not below the tenant's"}
 
 show:

@@ -5,10 +5,12 @@ import type { KubeObject } from '@keelson/shared/bundles'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { until } from '../programs/index.ts'
 import { type Driver, startDriver } from './driver.ts'
+import { schemalessDefinition } from './published-kinds.ts'
 
 const APPS = 'apps.cozystack.io/v1alpha1'
 const TENANTS = `/apis/${APPS}/namespaces/tenant-root/tenants`
 const CLASSES = '/apis/storage.k8s.io/v1/storageclasses'
+const INFRASTRUCTURE = 'infrastructure.cluster.x-k8s.io/v1alpha1'
 const DEFAULT = 'storageclass.kubernetes.io/is-default-class'
 
 let driver: Driver
@@ -42,6 +44,10 @@ async function put(...objects: readonly KubeObject[]): Promise<void> {
 
 beforeAll(async () => {
   driver = await startDriver()
+  await create(
+    '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
+    schemalessDefinition(INFRASTRUCTURE, 'KubevirtCluster'),
+  )
   for (const name of ['cozy-monitoring', 'cozy-public'])
     await create('/api/v1/namespaces', { metadata: { name } })
   await until('the root tenant', async () => (await get(`${TENANTS}/root`)).status?.namespace)
@@ -156,6 +162,10 @@ it("deletes a tenant cluster's load balancers and snapshots, and no other's", as
   const path = `/apis/${APPS}/namespaces/tenant-root/kuberneteses`
   await create(path, app('Kubernetes', 'a', {}))
   await expect.poll(() => get(`${path}/a`)).toHaveProperty('status.objects')
+  // Cluster API has to become its controller, and it is no sign of --cascade=orphan.
+  const adopted = `/apis/${INFRASTRUCTURE}/namespaces/tenant-root/kubevirtclusters/kubernetes-a`
+  await expect.poll(() => get(adopted)).toHaveProperty('metadata.uid')
+  expect(await get(adopted)).not.toHaveProperty('metadata.ownerReferences')
   const apiVersion = 'snapshot.storage.k8s.io/v1'
   const services = '/api/v1/namespaces/tenant-root/services'
   const snapshots = `/apis/${apiVersion}/namespaces/tenant-root/volumesnapshots`
@@ -169,4 +179,5 @@ it("deletes a tenant cluster's load balancers and snapshots, and no other's", as
   await expect.poll(async () => (await ask('GET', `${path}/a`)).status).toBe(404)
   for (const list of [services, snapshots])
     expect((await get(list)).items).toMatchObject([{ metadata: { name: 'b' } }])
+  expect((await ask('GET', adopted)).status).toBe(404)
 })

@@ -9,3 +9,5 @@ export const UPDATE_POLICY = 'apps.keelson.io/update'
 export const WAIT_FOR = 'apps.keelson.io/wait-for'
 /** With the value "true", the app is ready without the object, and its kind may be missing. */
 export const IS_OPTIONAL = 'apps.keelson.io/optional'
+/** With the value "true", the object gets no owner reference, because an operator sets its own. */
+export const IS_ADOPTED = 'apps.keelson.io/adopted'

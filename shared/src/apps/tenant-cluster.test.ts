@@ -12,6 +12,10 @@ const nodes = (readyReplicas: number, updatedReplicas = 1): object =>
   withStatus({ observedGeneration: 2, replicas: 1, readyReplicas, updatedReplicas })
 const controlPlane = (version: string): object =>
   withStatus({ ready: true, readyReplicas: 2, version })
+const failing = (type: string): object => ({
+  metadata: { name: 'worker' },
+  status: { conditions: [{ type, status: 'False', message: 'denied by a webhook' }] },
+})
 const AVAILABLE = withStatus({
   observedGeneration: 2,
   replicas: 1,
@@ -36,10 +40,17 @@ const RUNNING = {
   'chart-vertical-pod-autoscaler': release('True'),
 }
 
+const INSTANCE: Instance = {
+  name: 'a',
+  namespace: 'tenant-shop',
+  spec: {},
+  live: {},
+  platform: { tenant: { etcd: 'tenant-root', monitoring: 'tenant-root' } },
+  passwords: {},
+}
+
 function render(changes: Instance['live'] = {}, spec: Instance['spec'] = {}): Rendered {
-  const platform = { tenant: { etcd: 'tenant-root', monitoring: 'tenant-root' } }
-  const live = { ...RUNNING, ...changes }
-  return app.render({ name: 'a', namespace: 'tenant-shop', spec, live, platform, passwords: {} })
+  return app.render({ ...INSTANCE, spec, live: { ...RUNNING, ...changes } })
 }
 
 it('is ready when all its parts are', () => {
@@ -54,7 +65,12 @@ it.each(Object.keys(RUNNING))('is not ready without %s', (id) => {
 })
 
 it.each<[string, Instance['live'], Instance['spec']?]>([
-  ['no node is ready', { 'nodes-md0': nodes(0) }],
+  ['denied by a webhook', { controlPlane: failing('TenantControlPlaneCreated') }],
+  ['kubernetes-a has no address', { controlPlane: failing('TenantControlPlaneAddressReady') }],
+  [
+    'no node is ready; VM worker: denied by a webhook',
+    { 'nodes-md0': nodes(0), machines: { items: [failing('VMProvisioned')] } },
+  ],
   ['1 of at least 2 nodes of group md0', {}, { nodeGroups: { md0: { minReplicas: 2 } } }],
   ['node group md0 is being updated', { 'nodes-md0': nodes(1, 0) }],
   ['instance type "u1.medium" of node group md0 does not exist', { 'type-md0': undefined }],
@@ -99,4 +115,26 @@ it("lets users override a chart's defaults, but not its required values", () => 
   expect(objects.get('chart-cilium')?.spec).toMatchObject({
     values: { operator: { replicas: 2 }, k8sServicePort: 6443 },
   })
+})
+
+it.each([{}, { etcd: 'tenant-shop' }])('stays on its etcd when the tenant has %o', (tenant) => {
+  const live = { currentControlPlane: render().objects.get('controlPlane') }
+  const { objects } = app.render({ ...INSTANCE, live, platform: { tenant } })
+  expect(objects.get('controlPlane')?.spec).toMatchObject({ dataStoreName: 'tenant-root' })
+})
+
+it("does not share its keys in etcd with a child tenant's cluster", () => {
+  const { objects } = app.render({ ...INSTANCE, name: 'kubernetes-a' })
+  expect(objects.get('controlPlane')?.spec).toMatchObject({
+    dataStoreSchema: 'tenant-shop.kubernetes-kubernetes-a',
+  })
+})
+
+it.each([
+  [0, [{ metadata: { name: 'kubernetes-a-md0' }, spec: { replicas: 0 } }]],
+  [2, [{ spec: { replicas: 2 } }]],
+  [3, []],
+])('keeps a group of three nodes within a maximum of %i', (maxReplicas, patches) => {
+  const live = { 'scale-md0': { spec: { replicas: 3 } } }
+  expect(render(live, { nodeGroups: { md0: { maxReplicas } } }).patches).toMatchObject(patches)
 })

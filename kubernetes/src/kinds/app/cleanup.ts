@@ -4,7 +4,7 @@ import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, keyOf } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { appObjectKey, type LiveObjects, labelSelector } from './live.ts'
-import { CLAIM, isOwnedBy, type OwnerApp, pruneAppObjects } from './objects.ts'
+import { CLAIM, isAdopted, isOwnedBy, type OwnerApp, pruneAppObjects } from './objects.ts'
 
 const NOTHING = { objects: new Map(), waiting: new Map() } as const
 
@@ -27,7 +27,7 @@ export async function hasOrphans(
     const kind = await live.kindOf(named)
     const object =
       kind?.namespaced && (await api.get(kind, appObjectKey(kind, owner.namespace, named.name)))
-    if (!object) continue
+    if (!object || isAdopted(object)) continue
     // A StatefulSet recreates a deleted claim without an owner.
     if (named.kind !== CLAIM && !object.metadata.ownerReferences?.length) return true
     objects.push(object)

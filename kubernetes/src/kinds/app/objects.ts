@@ -2,6 +2,7 @@
 import {
   type App,
   type Instance,
+  IS_ADOPTED,
   IS_OPTIONAL,
   OBJECT_ID,
   type AppObject as Part,
@@ -89,6 +90,11 @@ export function isOptional({ metadata }: Part): boolean {
   return metadata.annotations?.[IS_OPTIONAL] === 'true'
 }
 
+/** Whether an operator, rather than the app, is the object's owner. */
+export function isAdopted({ metadata }: KubeObject): boolean {
+  return metadata.annotations?.[IS_ADOPTED] === 'true'
+}
+
 /** The result of applying an app's objects. */
 export interface ApplyResult {
   /** For the status. An object that failed has no hash, so it is tried again. */
@@ -160,12 +166,12 @@ function owned(part: Part, kind: ObjectKind, owner: OwnerApp, before?: KubeObjec
   const old = before?.metadata.annotations?.[OLD_HASH]
   const { annotations, ...named } = part.metadata
   // An object of the whole cluster cannot belong to one in a namespace.
-  const place = kind.namespaced ? { namespace, ownerReferences: [reference] } : {}
-  const tenant = kind.namespaced ? {} : { [TENANT_ANNOTATION]: namespace }
+  const hasOwner = kind.namespaced && !isAdopted(part)
+  const tenant = hasOwner ? {} : { [TENANT_ANNOTATION]: namespace }
   const metadata = {
     ...named,
-    namespace: undefined,
-    ...place,
+    namespace: kind.namespaced ? namespace : undefined,
+    ownerReferences: hasOwner ? [reference] : undefined,
     annotations: { ...annotations, ...tenant, ...(old !== undefined && { [OLD_HASH]: old }) },
   }
   return { ...part, metadata } as KubeObject
