@@ -430,7 +430,20 @@ components:
     version: 0.25.2
     namespace: cozy-clickhouse-operator
     dependsOn: [victoria-metrics-operator]
-    values: { configs: { files: { config.yaml: { watch: { namespaces: [".*"] } } } } }
+    values:
+      configs:
+        files:
+          config.yaml:
+            watch: { namespaces: [".*"] }
+            # Otherwise the reason for an aborted change is only in the operator's log.
+            status: { fields: { error: true } }
+            clickhouse:
+              configuration:
+                network:
+                  # Servers accept each other's distributed queries by these names.
+                  hostRegexpTemplate: >-
+                    (chi-{chi}-[^.]+\d+-\d+|clickhouse\-{chi})\.{namespace}\.svc\.${
+                    settings["cluster-domain"].split(".").join("[.]")}$
   rabbitmq-operator:
     <<: *cozystack
     apis: [rabbitmq.com]
