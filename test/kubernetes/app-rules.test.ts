@@ -1,6 +1,8 @@
 /** The rules that hold for every app, on a real API server with the shipped RBAC. */
+
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { App, AppObject } from '@keelson/shared/apps'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { type Ask, createAsk } from './api.ts'
 import { atLimits } from './app-limits.ts'
@@ -92,6 +94,16 @@ beforeAll(async () => {
 
 afterAll(() => driver?.[Symbol.asyncDispose]())
 
+/** A definition's `refusals`, such as that of overlapping subnets, start with the field. */
+function objectsUnlessRefused(app: App, spec: App['example']): readonly AppObject[] {
+  try {
+    return objectsOf(app, 'a', spec)
+  } catch (error) {
+    if ((error as Error).message.startsWith('spec.')) return []
+    throw error
+  }
+}
+
 it("accepts the objects of each example and of each field's limits from the layer", async () => {
   const layer = await accountOf('keelson-csi', 'keelson-kubernetes')
   const problems = new Set<string>()
@@ -109,7 +121,7 @@ it("accepts the objects of each example and of each field's limits from the laye
       expect(answer.status, `${app.kind} ${path}: ${answer.body.message}`).toBe(201)
       accepted++
       // Of objects that differ only in a number, the last has the longest name.
-      const objects = objectsOf(app, 'a', answer.body.spec).map(
+      const objects = objectsUnlessRefused(app, answer.body.spec).map(
         (one) => [`${one.kind} ${one.metadata.name.replaceAll(/\d/g, '')}`, one] as const,
       )
       for (const object of new Map(objects).values()) {

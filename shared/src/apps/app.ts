@@ -109,6 +109,7 @@ const OPTIONAL = [
   'rules',
   'values',
   'reads',
+  'refusals',
   'patches',
   'progress',
   'show',
@@ -181,6 +182,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
     return [name, render] as const
   })
   const reads = templates.tree(source.reads ?? {}, ['reads'], types)
+  const refusals = templates.tree(source.refusals ?? [], ['refusals'], types)
   const objects = templates.entries(source.objects, ['objects'], types)
   const patches = templates.tree(source.patches ?? [], ['patches'], types)
   const ready = templates.expression(String(source.ready), ['ready'], types)
@@ -230,6 +232,8 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
     render: (instance) =>
       orRefuse(() => {
         const variables = variablesOf(instance)
+        const [refusal] = refusals(variables) as readonly string[]
+        if (refusal) throw new Error(refusal)
         const labels = labelsOf(kind, instance.name)
         const made = objects(variables)
         const shown = show(variables) as Partial<

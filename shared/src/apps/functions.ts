@@ -1,6 +1,7 @@
 /** The custom CEL functions available in app templates. */
 import { createHash } from 'node:crypto'
 import { type Environment, Optional } from '@marcbachmann/cel-js'
+import { cidrsOverlap, ipVersion } from './cidr.ts'
 import { isMap } from './expressions.ts'
 import { containerResources, hasLimits } from './presets.ts'
 import { parseQuantity } from './quantity.ts'
@@ -38,6 +39,8 @@ export function withFunctions(
     .registerFunction('sqlName(string): string', (name) => `"${name.replaceAll('"', '""')}"`)
     .registerFunction('word(string): string', oneWord)
     .registerFunction('fqdn(string, string, string): string', fqdn)
+    .registerFunction('ipVersion(string): int', (text) => BigInt(ipVersion(text)))
+    .registerFunction('cidrsOverlap(string, string): bool', cidrsOverlap)
 }
 
 function isEmpty(value: unknown): boolean {
