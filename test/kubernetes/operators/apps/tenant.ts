@@ -7,16 +7,17 @@ import { type Answer, type Ask, createAsk } from '../../api.ts'
 import type { TestNode } from '../../node/index.ts'
 import { APPS } from '../../orders.ts'
 
-/** The tenant's namespace. */
+/** The default tenant's namespace. */
 export const NAMESPACE = 'tenant-apps'
 /** Path of its core objects. */
-export const CORE = `/api/v1/namespaces/${NAMESPACE}`
+export const CORE = coreOf(NAMESPACE)
 const GROUP = 'apps.cozystack.io/v1alpha1'
 
 /** The node, and the API as the tenant. */
 export interface Tenant {
   readonly node: TestNode
   readonly ask: Ask
+  readonly namespace: string
 }
 
 /** One app of the tenant. */
@@ -30,6 +31,10 @@ export interface TestApp {
   killPods(selector?: string): Promise<void>
   /** Deletes the app, and waits until its pods, claims, volumes and other objects are gone. */
   remove(): Promise<void>
+}
+
+function coreOf(namespace: string): string {
+  return `/api/v1/namespaces/${namespace}`
 }
 
 /** Like `expect.poll`, which works neither in hooks nor in concurrent suites. */
@@ -52,27 +57,35 @@ export function once<T>(setUp: (argument: T) => Promise<void>): (argument: T) =>
 }
 
 /** Creates the tenant, unless it exists. */
-export async function createTenant(node: TestNode): Promise<Tenant> {
-  const metadata = { name: 'apps', namespace: 'tenant-root' }
+export async function createTenant(node: TestNode, name = 'apps'): Promise<Tenant> {
+  const namespace = `tenant-${name}`
+  const metadata = { name, namespace: 'tenant-root' }
   await eventually(() => node.apply({ apiVersion: GROUP, kind: 'Tenant', metadata })).toEqual(
     undefined,
   )
   await node.kubectl(
     'wait',
     '--for=condition=Ready',
-    'tenant/apps',
+    `tenant/${name}`,
     '-n',
     'tenant-root',
     '--timeout=10m',
   )
-  const token = await node.kubectl('create', 'token', NAMESPACE, '-n', NAMESPACE, '--duration=6h')
+  const token = await node.kubectl('create', 'token', namespace, '-n', namespace, '--duration=6h')
   const authority = await readFile(join(node.root, 'etc/kubernetes/ca.crt'), 'utf8')
-  return { node, ask: createAsk({ authority, server: node.server, token: token.trim() }) }
+  return {
+    namespace,
+    node,
+    ask: createAsk({ authority, server: node.server, token: token.trim() }),
+  }
 }
 
 /** Reads a Secret as the tenant. */
-export async function readSecret({ ask }: Tenant, name: string): Promise<Record<string, string>> {
-  const { body, status } = await ask('GET', `${CORE}/secrets/${name}`)
+export async function readSecret(
+  { ask, namespace }: Tenant,
+  name: string,
+): Promise<Record<string, string>> {
+  const { body, status } = await ask('GET', `${coreOf(namespace)}/secrets/${name}`)
   expect(status, body.message).toBe(200)
   const entries = Object.entries<string>(body.data ?? {})
   return Object.fromEntries(
@@ -82,11 +95,11 @@ export async function readSecret({ ask }: Tenant, name: string): Promise<Record<
 
 /** Lists core objects of the tenant by label selector. */
 export async function list(
-  { ask }: Tenant,
+  { ask, namespace }: Tenant,
   plural: string,
   selector: string,
 ): Promise<Answer['body'][]> {
-  return (await ask('GET', `${CORE}/${plural}?labelSelector=${selector}`)).body.items
+  return (await ask('GET', `${coreOf(namespace)}/${plural}?labelSelector=${selector}`)).body.items
 }
 
 /** The claims that have these labels, or that pods with these labels mount. */
@@ -106,15 +119,15 @@ export function curl({ node }: Tenant, ...args: readonly string[]): Promise<stri
 /** A handle for an app that need not exist yet. */
 export function testApp(tenant: () => Tenant, kind: string, name: string): TestApp {
   const { plural } = APPS.find((one) => one.kind === kind)!
-  const collection = `/apis/${GROUP}/namespaces/${NAMESPACE}/${plural}`
-  const path = `${collection}/${name}`
+  const collection = (): string => `/apis/${GROUP}/namespaces/${tenant().namespace}/${plural}`
+  const path = (): string => `${collection()}/${name}`
   const labels = `${APP_KIND}=${kind},${APP_NAME}=${name}`
   const ask: Ask = (...args) => tenant().ask(...args)
   const app: TestApp = {
     async apply(spec, state = /^Ready/) {
-      let answer = await ask('PATCH', path, { spec })
+      let answer = await ask('PATCH', path(), { spec })
       if (answer.status === 404)
-        answer = await ask('POST', collection, {
+        answer = await ask('POST', collection(), {
           apiVersion: GROUP,
           kind,
           metadata: { name },
@@ -125,18 +138,21 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
     },
     async reaches(state) {
       await eventually(async () => {
-        const { metadata, status } = (await ask('GET', path)).body
+        const { metadata, status } = (await ask('GET', path())).body
         const [{ message, reason }] = status.conditions
         return status.observedGeneration === metadata.generation ? `${reason}: ${message}` : ''
       }).toMatch(state)
     },
-    status: async () => (await ask('GET', path)).body.status,
+    status: async () => (await ask('GET', path())).body.status,
     async killPods(selector = labels) {
       const find = () => list(tenant(), 'pods', `${labels},${selector}`)
       const victims = (await find()).filter(({ metadata }) => !metadata.deletionTimestamp)
       expect(victims).not.toEqual([])
       for (const { metadata } of victims)
-        await ask('DELETE', `${CORE}/pods/${metadata.name}?gracePeriodSeconds=1`)
+        await ask(
+          'DELETE',
+          `${coreOf(metadata.namespace)}/pods/${metadata.name}?gracePeriodSeconds=1`,
+        )
       const isReplacement = ({ metadata, status }: Answer['body']) =>
         !metadata.deletionTimestamp &&
         status.containerStatuses?.every(({ ready }: { ready: boolean }) => ready)
@@ -148,13 +164,21 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
     async remove() {
       const claims = await claimsOf(tenant(), labels)
       const { objects } = await app.status()
-      expect((await ask('DELETE', path)).status).toBe(200)
+      expect((await ask('DELETE', path())).status).toBe(200)
       for (const resource of ['pods', 'services', 'persistentvolumeclaims'])
         await eventually(() => list(tenant(), resource, labels)).toEqual([])
       const kinds = new Set<string>()
       for (const { apiVersion, kind } of objects)
         if (apiVersion.includes('.')) kinds.add(`${kind}.${apiVersion.split('/')[0]}`)
-      const query = ['get', ['pods', ...kinds].join(), '-n', NAMESPACE, '-l', labels, '-oname']
+      const query = [
+        'get',
+        ['pods', ...kinds].join(),
+        '-n',
+        tenant().namespace,
+        '-l',
+        labels,
+        '-oname',
+      ]
       await eventually(() => tenant().node.kubectl(...query)).toEqual('')
       for (const { spec } of claims.filter((claim) => claim.spec.volumeName)) {
         const volume = `/api/v1/persistentvolumes/${spec.volumeName}`
