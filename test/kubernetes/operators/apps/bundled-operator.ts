@@ -1,7 +1,12 @@
 /** Installs an operator from the bundles' chart and values, with its RBAC and webhooks. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { loadBundle, NO_BUNDLE_OPTIONS, selectComponents } from '@keelson/shared/bundles'
+import {
+  loadBundle,
+  NO_BUNDLE_OPTIONS,
+  prerequisiteObjects,
+  selectComponents,
+} from '@keelson/shared/bundles'
 import { parse, stringify } from 'yaml'
 import type { ImageSpec, TestNode } from '../../node/index.ts'
 import { applyDocuments, fieldOf, renderChart } from '../chart-installer.ts'
@@ -22,29 +27,39 @@ export function partImage(name: string, part: string, path = '/manager'): ImageS
 }
 
 /** Installs a component of `paas-full`, unless the node has it. Its images must be there. */
-export async function installComponent(node: TestNode, name: string): Promise<void> {
+export async function installComponent(
+  node: TestNode,
+  name: string,
+  isWanted: (document: string) => boolean = () => true,
+): Promise<void> {
   const bundle = loadBundle('paas-full', (one) => readFileSync(`${BUNDLES}/${one}.yaml`, 'utf8'))
-  const { component, patches, values } = selectComponents(bundle, {
+  const selected = selectComponents(bundle, {
     ...NO_BUNDLE_OPTIONS,
     settings: SETTINGS,
   }).find((one) => one.component.release === name)!
+  const { component, patches, values } = selected
   const { chart, ignore, namespace } = component
   const markers = `/api/v1/namespaces/${namespace}/configmaps`
   const marker = `${name}-installed`
   if ((await node.ask('GET', `${markers}/${marker}`)).status === 200) return
 
   await installCertificateKinds(node)
-  await node.ask('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
+  const [, ...prerequisites] = prerequisiteObjects(bundle, [selected])
+  await node.apply(...prerequisites)
   const directory = await copyChart(chart, node.directory, ignore)
   // Concurrent installations each need their own working files.
   const cluster = { ...node, directory }
   const documents = (await renderChart(cluster, { directory, name, namespace, patches, values }))
-    .filter((document) => !OMITTED.test(fieldOf(document, 'kind')))
+    .filter((document) => isWanted(document) && !OMITTED.test(fieldOf(document, 'kind')))
     .map(relaxDeployment)
   await applyDocuments(cluster, namespace, documents)
   const certificates = await issueCertificates(node, namespace)
   for (const document of documents) {
     if (!fieldOf(document, 'kind').endsWith('WebhookConfiguration')) continue
+    if (!document.includes('cert-manager.io/inject-ca-from')) {
+      await node.apply(parse(document))
+      continue
+    }
     const object = parse(document)
     const [, source] = object.metadata.annotations['cert-manager.io/inject-ca-from'].split('/')
     for (const { clientConfig } of object.webhooks)
