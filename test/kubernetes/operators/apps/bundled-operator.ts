@@ -26,32 +26,47 @@ export function partImage(name: string, part: string, path = '/manager'): ImageS
   return { name, files: { [path]: suppliedPart(part) }, entrypoint: [path], user: 65532 }
 }
 
+function select(name: string, settings: Readonly<Record<string, string>> = {}) {
+  const bundle = loadBundle('paas-full', (one) => readFileSync(`${BUNDLES}/${one}.yaml`, 'utf8'))
+  const selected = selectComponents(bundle, {
+    ...NO_BUNDLE_OPTIONS,
+    settings: { ...SETTINGS, ...settings },
+  }).find((one) => one.component.release === name)!
+  return { bundle, selected }
+}
+
+/** Creates the namespace of a component of `paas-full`, and renders its chart. */
+export async function renderComponent(
+  node: TestNode,
+  name: string,
+  settings?: Readonly<Record<string, string>>,
+): Promise<{ readonly cluster: TestNode; readonly documents: readonly string[] }> {
+  const { bundle, selected } = select(name, settings)
+  const { component, patches, values } = selected
+  const { chart, ignore, namespace } = component
+  const [, ...prerequisites] = prerequisiteObjects(bundle, [selected])
+  await node.apply(...prerequisites)
+  const directory = await copyChart(chart, node.directory, ignore)
+  // Concurrent installations each need their own working files.
+  const cluster = { ...node, directory }
+  const all = await renderChart(cluster, { directory, name, namespace, patches, values })
+  return { cluster, documents: all.filter((document) => !OMITTED.test(fieldOf(document, 'kind'))) }
+}
+
 /** Installs a component of `paas-full`, unless the node has it. Its images must be there. */
 export async function installComponent(
   node: TestNode,
   name: string,
   isWanted: (document: string) => boolean = () => true,
 ): Promise<void> {
-  const bundle = loadBundle('paas-full', (one) => readFileSync(`${BUNDLES}/${one}.yaml`, 'utf8'))
-  const selected = selectComponents(bundle, {
-    ...NO_BUNDLE_OPTIONS,
-    settings: SETTINGS,
-  }).find((one) => one.component.release === name)!
-  const { component, patches, values } = selected
-  const { chart, ignore, namespace } = component
+  const { namespace } = select(name).selected.component
   const markers = `/api/v1/namespaces/${namespace}/configmaps`
   const marker = `${name}-installed`
   if ((await node.ask('GET', `${markers}/${marker}`)).status === 200) return
 
   await installCertificateKinds(node)
-  const [, ...prerequisites] = prerequisiteObjects(bundle, [selected])
-  await node.apply(...prerequisites)
-  const directory = await copyChart(chart, node.directory, ignore)
-  // Concurrent installations each need their own working files.
-  const cluster = { ...node, directory }
-  const documents = (await renderChart(cluster, { directory, name, namespace, patches, values }))
-    .filter((document) => isWanted(document) && !OMITTED.test(fieldOf(document, 'kind')))
-    .map(relaxDeployment)
+  const { cluster, documents: rendered } = await renderComponent(node, name)
+  const documents = rendered.filter(isWanted).map(relaxDeployment)
   await applyDocuments(cluster, namespace, documents)
   const certificates = await issueCertificates(node, namespace)
   for (const document of documents) {
