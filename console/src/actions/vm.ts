@@ -28,11 +28,12 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
     title: 'Migrate',
     done: 'started',
     method: 'MoveVirtualMachine',
-    commandOf: ({ meta }, { disks, restart, to }) =>
+    commandOf: ({ meta }, { disks, leave, restart, to }) =>
       cli('vm migrate', [meta.name], {
         to,
         'allow-restart': restart === 'yes',
         'with-local-disks': disks === 'yes',
+        'leave-snapshots': leave === 'yes',
       }),
     fieldsOf: () => [
       {
@@ -42,19 +43,25 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
         hint: 'Leave empty to let the scheduler choose.',
       },
       { name: 'disks', label: 'Copy single-replica disks to the target', kind: 'flag' },
+      { name: 'leave', label: 'Delete the scheduled snapshots of those disks', kind: 'flag' },
       { name: 'restart', label: 'Restart the VM if live migration is not possible', kind: 'flag' },
     ],
-    async run({ meta, status }, { disks, restart, to = '' }, dryRun) {
+    async run({ meta, status }, { disks, leave, restart, to = '' }, dryRun) {
       const question = {
         name: meta.name,
         toNode: to,
         allowRestart: restart === 'yes',
         withLocalDisks: disks === 'yes',
+        leaveSnapshots: leave === 'yes',
         dryRun,
       }
-      const { placementReport, virtualMachine } = await callApi(moveVirtualMachine, question)
+      const { placementReport, virtualMachine, warnings } = await callApi(
+        moveVirtualMachine,
+        question,
+      )
       const target = virtualMachine?.status.targetNode || virtualMachine?.status.node
-      return placementReport?.summary || `from ${status.node || 'no node'} to ${target}`
+      const summary = placementReport?.summary || `from ${status.node || 'no node'} to ${target}`
+      return [summary, ...warnings].join('; ')
     },
   },
   RESIZE_VM,

@@ -117,11 +117,12 @@ const migrate: Action<Volume> = {
   title: 'Change storage',
   done: 'is being migrated',
   method: 'MigrateVolume',
-  commandOf: ({ meta }, { leave, pool, replicas, storageClass }) =>
+  commandOf: ({ meta }, { encrypted, leave, pool, replicas, storageClass }) =>
     cli('volume migrate', [meta.name], {
       class: storageClass,
       pool,
       replicas,
+      encrypted: encrypted === 'yes',
       'leave-snapshots': leave === 'yes',
     }),
   fieldsOf: () => [
@@ -144,18 +145,20 @@ const migrate: Action<Volume> = {
       kind: 'number',
       hint: 'Leave empty to keep the count, or to follow a new class.',
     },
+    { name: 'encrypted', label: 'Use only encrypted pools', kind: 'flag' },
     {
       name: 'leave',
       label: 'Leave snapshots in the old pool, and delete scheduled ones',
       kind: 'flag',
     },
   ],
-  async run({ meta }, { leave, pool = '', replicas, storageClass = '' }, dryRun) {
+  async run({ meta }, { encrypted, leave, pool = '', replicas, storageClass = '' }, dryRun) {
     const request = {
       volume: meta.name,
       storageClass,
       pool,
       replicas: Number(replicas ?? 0),
+      encrypted: encrypted === 'yes',
       leaveSnapshots: leave === 'yes',
       dryRun,
     }

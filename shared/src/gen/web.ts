@@ -402,7 +402,7 @@ export const powerVirtualMachine: Method<{ readonly name?: string; readonly acti
   answer: () => PowerVirtualMachineResponseShape,
 }
 
-export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string; readonly withLocalDisks?: boolean; readonly diskBandwidthBytesPerSecond?: number }, MoveVirtualMachineResponse> = {
+export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean; readonly expectedUid?: string; readonly withLocalDisks?: boolean; readonly diskBandwidthBytesPerSecond?: number; readonly leaveSnapshots?: boolean }, MoveVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/MoveVirtualMachine',
   answer: () => MoveVirtualMachineResponseShape,
 }
@@ -1773,6 +1773,7 @@ export interface MoveVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
   readonly placementReport?: model.PlacementReport
+  readonly warnings: readonly string[]
 }
 
 export interface DeleteVirtualMachineResponse {
@@ -4433,6 +4434,7 @@ const MoveVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
   placementReport: { maybe: () => PlacementReportShape },
+  warnings: [''],
 }
 
 const DeleteVirtualMachineResponseShape: Shape = {

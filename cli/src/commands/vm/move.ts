@@ -30,6 +30,7 @@ export const move = defineVerb({
     allowRestart: toggle('allow a shutdown and restart if live migration is not possible'),
     withLocalDisks: toggle('copy its single-replica disks to the target first (needs DRBD 9)'),
     diskBandwidth: sizeBytes('limit of those copies in bytes per second, such as 100MiB'),
+    leaveSnapshots: toggle('accept that the scheduled snapshots of those disks are deleted'),
     ...mutationFlags,
     ...waitFlags,
   },
@@ -50,9 +51,11 @@ export const move = defineVerb({
       allowRestart,
       withLocalDisks: flags.withLocalDisks,
       diskBandwidthBytesPerSecond: BigInt(flags.diskBandwidth ?? 0),
+      leaveSnapshots: flags.leaveSnapshots,
       dryRun,
     }
     const response = await client.call(moveVirtualMachine, request)
+    for (const warning of response.warnings) session.progress.warn(warning)
     const json = MoveVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
     if (dryRun) return session.print(placementView(`vm/${name}`, { json, report }))

@@ -157,11 +157,12 @@ function migrationHandlers(
         ...request,
         diskBandwidthBytesPerSecond,
       })
-      const { operation = '' } = committed.outcome
+      const { notes = [], operation = '' } = committed.outcome
       return {
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         operation: request.dryRun ? '' : operation,
         placementReport: reportOf(committed),
+        warnings: [...notes],
       }
     },
   }

@@ -1,5 +1,5 @@
 /** Storage migrations on a model cluster. `node-loss.test.ts` injects faults into them. */
-import { contentUidOf, storageNameOf } from '@keelson/shared/model'
+import { contentUidOf, EXPENDABLE_LABEL, storageNameOf } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
 import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
@@ -176,6 +176,24 @@ describe('a VM with unreplicated disks', () => {
         expect(status.replicas).toMatchObject([{ node: 'c' }])
     },
   )
+
+  it('loses scheduled snapshots only with consent, also in a drain', async () => {
+    const cluster = await unreplicated(VM)
+    const { attempt, run, settle } = cluster
+    const labels = { [EXPENDABLE_LABEL]: 'true' }
+    run('CreateSnapshot', 'hourly', { name: 'hourly', labels, volume: 'v' })
+    settle()
+    const warning = 'these scheduled snapshots are deleted: hourly'
+    const move = { name: 'web', toNode: 'b', withLocalDisks: true }
+    expect(attempt('MoveVirtualMachine', move)?.message).toContain(warning)
+    const { drain } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
+    expect(JSON.stringify(drain?.blockers)).toMatch(/hourly.*--with-local-disks --leave-snapshots/)
+    settle()
+    expect(placesOf(cluster)).toBe('a/p')
+    const { notes, operation } = run('MoveVirtualMachine', 'web', { ...move, leaveSnapshots: true })
+    expect(notes).toEqual([warning])
+    expect(resultOf(cluster, operation)).toMatch(/^Succeeded/)
+  })
 
   it('keeps a disk that is being copied when the migration is cancelled', async () => {
     const cluster = await unreplicated(VM)

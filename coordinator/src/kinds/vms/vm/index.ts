@@ -73,6 +73,8 @@ declare module '../../common/command.ts' {
       /** Its single-replica disks move to the target first. */
       readonly withLocalDisks?: boolean | undefined
       readonly diskBandwidthBytesPerSecond?: number
+      /** Accepts that some snapshots of those disks cannot follow. */
+      readonly leaveSnapshots?: boolean | undefined
     }
     readonly DeleteVirtualMachine: {
       readonly name: string

@@ -18,6 +18,7 @@ import {
   type VmRecord,
   type Write,
 } from '../../../state/index.ts'
+import { describeLeftSnapshots } from '../../storage/migration/snapshots.ts'
 import { beginMigration, type MigrationPlan, planMigration } from '../../storage/migration/start.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -83,6 +84,13 @@ export function planDiskMoves(
     trial.apply([write], state.revision)
     return write
   })
+}
+
+/** Names the snapshots that cannot follow the disks of `planDiskMoves`. */
+export function describeSnapshotsLeftBy(state: StateView, moves: readonly Write[]): string[] {
+  return moves.flatMap((move) =>
+    move.kind === 'volume' && move.value ? describeLeftSnapshots(state, move.value) : [],
+  )
 }
 
 /** The storage migration that the VM's migration started last, or what delays the next one. */

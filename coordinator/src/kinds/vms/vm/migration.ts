@@ -32,6 +32,7 @@ import {
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import {
+  describeSnapshotsLeftBy,
   localVolumesOf,
   planDiskMoves,
   whyDisksCannotFollow,
@@ -63,7 +64,9 @@ export function decideMoveVirtualMachine(
   if (running && (toNode === '' || toNode === targetNode))
     return draft.decision({ name, operation: running.meta.name })
   if (!running && node !== '' && node === toNode) return draft.decision({ name })
-  return draft.decision({ name, ...migrateVm(draft, command) })
+  // A dry run names the snapshots instead of asking for consent.
+  const leaveSnapshots = command.leaveSnapshots || command.dryRun
+  return draft.decision({ name, ...migrateVm(draft, { ...command, leaveSnapshots }) })
 }
 
 /**
@@ -109,10 +112,7 @@ function movable(vms: readonly VirtualMachine[]): string[] {
 type Asked = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
 
 /** The same within a larger decision; a refusal comes before the first write. */
-export function migrateVm(
-  draft: Draft,
-  asked: Asked,
-): { readonly operation?: string; readonly report: PlacementReport } {
+export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
   const { allowRestart = false, dryRun = false, name, stamp, toNode } = asked
   const { state } = draft
   const vm = findVm(state, name)
@@ -148,7 +148,12 @@ export function migrateVm(
   return startMigration(draft, vm, placement)
 }
 
-type StartedMigration = { readonly operation: string; readonly report: PlacementReport }
+interface StartedMigration {
+  readonly operation?: string
+  readonly report: PlacementReport
+  /** The snapshots that cannot follow the VM's disks. */
+  readonly notes?: readonly string[]
+}
 
 /** Targets whose pools are tried before a migration with disks is refused. */
 const TARGET_ATTEMPTS = 16
@@ -164,15 +169,23 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
   for (let attempt = 1; ; attempt++) {
     const placement = placeElsewhere(state, unbound, { allowRestart: false, dryRun, toNode, unfit })
     if (placement.node === '') throw notPlaceable(placement.report)
+    let notes: readonly string[]
     try {
-      planDiskMoves(state, stamp, vm, placement.node)
+      notes = describeSnapshotsLeftBy(state, planDiskMoves(state, stamp, vm, placement.node))
     } catch (error) {
       if (!(error instanceof KeelsonError) || toNode !== '' || attempt === TARGET_ATTEMPTS)
         throw error
       unfit.set(placement.node, error.message)
       continue
     }
-    return startMigration(draft, { ...vm, diskMoves: { bandwidthBytesPerSecond } }, placement)
+    if (notes.length > 0 && !asked.leaveSnapshots)
+      refuseVm(
+        asked.name,
+        `has snapshots that cannot move with its disks (${notes.join('; ')})`,
+        `fix: keelson vm move ${asked.name} --with-local-disks --leave-snapshots`,
+      )
+    const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond } }
+    return { ...startMigration(draft, withDisks, placement), notes }
   }
 }
 

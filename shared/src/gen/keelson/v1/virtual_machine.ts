@@ -1153,7 +1153,11 @@ export interface MoveVirtualMachineRequest {
     | boolean
     | undefined;
   /** Limit of those copies, at least 1 MiB per second; 0 for none. */
-  diskBandwidthBytesPerSecond?: bigint | undefined;
+  diskBandwidthBytesPerSecond?:
+    | bigint
+    | undefined;
+  /** Accept that some snapshots of those disks cannot follow. A dry run's warnings name them. */
+  leaveSnapshots?: boolean | undefined;
 }
 
 /** The migrating VM. */
@@ -1165,7 +1169,11 @@ export interface MoveVirtualMachineResponse {
   /** Name of the operation to watch; empty if it is there already, or after a dry run. */
   operation: string;
   /** Explanation of the chosen target. */
-  placementReport: PlacementReport | undefined;
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** The snapshots that cannot follow the VM's local disks. */
+  warnings: string[];
 }
 
 /** Which VM to delete. */
@@ -7114,6 +7122,7 @@ function createBaseMoveVirtualMachineRequest(): MoveVirtualMachineRequest {
     expectedUid: undefined,
     withLocalDisks: undefined,
     diskBandwidthBytesPerSecond: undefined,
+    leaveSnapshots: undefined,
   };
 }
 
@@ -7144,6 +7153,9 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
         );
       }
       writer.uint32(56).uint64(message.diskBandwidthBytesPerSecond);
+    }
+    if (message.leaveSnapshots !== undefined) {
+      writer.uint32(64).bool(message.leaveSnapshots);
     }
     return writer;
   },
@@ -7217,6 +7229,14 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
             message.diskBandwidthBytesPerSecond = reader.uint64() as bigint;
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.leaveSnapshots = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7262,6 +7282,11 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
         : isSet(object.disk_bandwidth_bytes_per_second)
         ? BigInt(object.disk_bandwidth_bytes_per_second)
         : undefined,
+      leaveSnapshots: isSet(object.leaveSnapshots)
+        ? globalThis.Boolean(object.leaveSnapshots)
+        : isSet(object.leave_snapshots)
+        ? globalThis.Boolean(object.leave_snapshots)
+        : undefined,
     };
   },
 
@@ -7288,6 +7313,9 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
     if (message.diskBandwidthBytesPerSecond !== undefined) {
       obj.diskBandwidthBytesPerSecond = message.diskBandwidthBytesPerSecond.toString();
     }
+    if (message.leaveSnapshots !== undefined) {
+      obj.leaveSnapshots = message.leaveSnapshots;
+    }
     return obj;
   },
 
@@ -7306,12 +7334,13 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
       (object.diskBandwidthBytesPerSecond !== undefined && object.diskBandwidthBytesPerSecond !== null)
         ? BigInt(object.diskBandwidthBytesPerSecond)
         : undefined;
+    message.leaveSnapshots = object.leaveSnapshots ?? undefined;
     return message;
   },
 };
 
 function createBaseMoveVirtualMachineResponse(): MoveVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", placementReport: undefined };
+  return { virtualMachine: undefined, operation: "", placementReport: undefined, warnings: [] };
 }
 
 export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> = {
@@ -7324,6 +7353,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     }
     if (message.placementReport !== undefined) {
       PlacementReport.encode(message.placementReport, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.warnings) {
+      writer.uint32(34).string(v!);
     }
     return writer;
   },
@@ -7365,6 +7397,14 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
             message.placementReport = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7390,6 +7430,7 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
         : isSet(object.placement_report)
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
+      warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
     };
   },
 
@@ -7403,6 +7444,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     }
     if (message.placementReport !== undefined) {
       obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.warnings?.length) {
+      obj.warnings = message.warnings;
     }
     return obj;
   },
@@ -7419,6 +7463,7 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
+    message.warnings = object.warnings?.map((e) => e) || [];
     return message;
   },
 };
