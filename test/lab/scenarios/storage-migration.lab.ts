@@ -1,10 +1,18 @@
 /** Guests write numbered blocks while their disks move between LVM, ZFS and DRBD. */
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { RECOVERY_KEY } from '../../backups/client.ts'
+import { startSeaweedFs } from '../../backups/seaweedfs.ts'
 import { askerOf, untilPhase } from '../../machines/life.ts'
-import { killingVirsh, untilWriting } from '../../machines/storage-migration.ts'
+import { killingVirsh, readBlocks, untilWriting } from '../../machines/storage-migration.ts'
+import { installTools } from '../../suites/packages.ts'
 import type { LabCluster } from '../cluster.ts'
-import { type Lab, startLab } from '../index.ts'
+import { WAIT_MS } from '../guest-shell.ts'
+import { type Lab, OUTSIDE, startLab } from '../index.ts'
 import { assemble, startVmCluster, VM_NODES } from './counter.ts'
+import { startTang } from './key-servers.ts'
 import { isEqual } from './replicas.ts'
 import { PATIENT } from './storage-cluster.ts'
 
@@ -45,6 +53,11 @@ async function startGuest(name: string): Promise<void> {
   await untilWriting(reader('n1', name))
 }
 
+async function stopGuest(name: string): Promise<void> {
+  await ask(`vm stop ${name} --force`)
+  await untilPhase(ask, name, 'STOPPED')
+}
+
 /** The checksum of each replica, below DRBD. */
 async function checksumsOf(volume: string): Promise<string[]> {
   await cluster.untilVolume(volume, isEqual)
@@ -53,22 +66,46 @@ async function checksumsOf(volume: string): Promise<string[]> {
   return Promise.all(lab.hosts.map((host) => host.ok(script)))
 }
 
+async function createBackupTarget(): Promise<void> {
+  const s3 = started.use(await startSeaweedFs())
+  const { accessKeyId, location, secretAccessKey } = s3.target('site', OUTSIDE)
+  const [key, credentials] = [join(lab.directory, 'key'), join(lab.directory, 's3.env')]
+  writeFileSync(key, RECOVERY_KEY)
+  writeFileSync(
+    credentials,
+    `AWS_ACCESS_KEY_ID=${accessKeyId}\nAWS_SECRET_ACCESS_KEY=${secretAccessKey}\n`,
+  )
+  await ask(
+    `backup-target create s3 --location ${location} --key-file ${key} --credentials-file ${credentials}`,
+  )
+}
+
+/** Whether the first 256 MiB of a disk of n1 hold the guest's code in plain text. */
+function hasPlainGuest(disk: string): boolean {
+  const path = join(lab.directory, 'n1/disks', disk)
+  const bytes = execFileSync('head', ['--bytes=256M', path], { maxBuffer: 2 ** 29 })
+  return bytes.includes(assemble(lab.directory, 'blocks'))
+}
+
+/** Creates the pools "main" and "tank", and waits until the node can run VMs. */
+async function prepareNode(name: string, mainFlags: string): Promise<void> {
+  await ask(`pool create main --node ${name} ${mainFlags}`)
+  const disks = `--disks ${lab.host(name).disk('d2')} --wipe --yes`
+  await ask(`pool create tank --node ${name} --kind ZFS_THIN ${disks}`)
+  const runsVms = async (): Promise<boolean> =>
+    (await ask(`node show ${name}`)).node.status.capabilities.includes('machine')
+  await vi.waitUntil(runsVms, { timeout: WAIT_MS, interval: 5_000 })
+}
+
 beforeAll(async () => {
   lab = started.use(await startLab({ ...VM_NODES, hosts: 2, name: 'storage-migration' }))
-  const install = 'cat >/usr/local/bin/virsh && chmod +x /usr/local/bin/virsh'
+  const install = 'cat >/usr/sbin/virsh && chmod +x /usr/sbin/virsh'
   await lab.host('n1').ok(install, { input: killingVirsh(TRIGGER) })
-  cluster = started.use(await startVmCluster(lab))
-  await ask('cluster settings set node.offline-after=5m')
-  await ask(
-    `pool create main --node n1 --kind LVM_THIN --disks ${lab.host('n1').disk('d1')} --wipe --yes`,
-  )
-  await ask('pool create main --node n2 --kind FILE_THIN --path /opt/lab/state/pool')
-  for (const { disk, name } of lab.hosts) {
-    await ask(`pool create tank --node ${name} --kind ZFS_THIN --disks ${disk('d2')} --wipe --yes`)
-    const capabilities = async (): Promise<string[]> =>
-      (await ask(`node show ${name}`)).node.status.capabilities
-    await expect.poll(capabilities, { interval: 5_000 }).toContain('machine')
-  }
+  cluster = started.use(await startVmCluster(lab, ['node.offline-after=5m']))
+  await Promise.all([
+    prepareNode('n1', `--kind LVM_THIN --disks ${lab.host('n1').disk('d1')} --wipe --yes`),
+    prepareNode('n2', '--kind FILE_THIN --path /opt/lab/state/pool'),
+  ])
   await ask(`class create single --replicas 1 --pool main ${PATIENT}`)
   await ask(`class create pair --replicas 2 --pool tank ${PATIENT}`)
 })
@@ -89,7 +126,7 @@ it('goes from thin LVM to two replicas on ZFS, with the agent killed around the 
   await cluster.startAgent('n1')
   await migrated
   expect(await untilWriting(reader('n1', 'web'))).toMatchObject({ boots: 1 })
-  await ask('vm stop web --force')
+  await stopGuest('web')
   expect(new Set(await checksumsOf('web')).size).toBe(1)
 })
 
@@ -103,7 +140,7 @@ it.runIf(process.env.LAB_DRBD9_KO)(
     await startGuest('solo')
     await ask('vm move solo --with-local-disks')
     expect(await untilWriting(reader('n2', 'solo'))).toMatchObject({ boots: 1 })
-    await ask('vm stop solo --force')
+    await stopGuest('solo')
     await cluster.untilVolume(
       'solo',
       ({ status: { move, replicas } }) =>
@@ -120,4 +157,26 @@ it('moves the replicated disk of a stopped VM offline', async () => {
   await ask('volume migrate web --pool main')
   for (const host of lab.hosts) await host.waitFor(`test -e ${DEVICES}/web`)
   expect(await checksumsOf('web')).toEqual(before)
+})
+
+it('goes from a plain to an encrypted pool, and the next backup has every block', async () => {
+  installTools(['test/lab/scenarios/luks'])
+  const tang = started.use(await startTang(join(lab.directory, 'tang')))
+  const disks = `--disks ${lab.host('n1').disk('d3')} --wipe --yes`
+  await createBackupTarget()
+  await createDisk('secret')
+  await ask('backup create plain --volume secret')
+  await ask(
+    `pool create vault --node n1 --kind LVM_THIN ${disks} --encrypted --tang ${tang.url}=${tang.thumbprint}`,
+  )
+  await startGuest('secret')
+  await ask('volume migrate secret --pool vault --encrypted')
+  expect(await untilWriting(reader('n1', 'secret'))).toMatchObject({ boots: 1 })
+  await stopGuest('secret')
+  expect(['d1', 'd3'].filter(hasPlainGuest)).toEqual(['d1'])
+  await ask('backup create encrypted --volume secret')
+  await ask('backup restore encrypted --to restored --pool vault')
+  expect(await readBlocks(reader('n1', 'restored'))).toEqual(
+    await readBlocks(reader('n1', 'secret')),
+  )
 })
