@@ -34,9 +34,9 @@ import {
   pruneAppObjects,
   readAppObjects,
 } from './objects.ts'
+import { retryFailedObjects } from './operator-retry.ts'
 import { loadAppPasswords } from './passwords.ts'
 import { platformTemplateValues } from './platform.ts'
-import { retryRabbitMqTopology } from './rabbitmq-retry.ts'
 import { followSentinel } from './redis-roles.ts'
 import { isWorkload, pendingChange } from './rollout.ts'
 import { retryStalledJobs } from './stalled-jobs.ts'
@@ -122,7 +122,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
       isUrgent = await followSentinel(world, evidence.pods)
     }
-    if (cause && rendered.isReady) await retryRabbitMqTopology(world, live, owner)
+    if (cause && rendered.isReady) await retryFailedObjects(world, live, owner)
     const ready: ConditionInput = cause
       ? notReady(cause)
       : { type: 'Ready', status: 'True', reason: 'Ready', message: rendered.progress }

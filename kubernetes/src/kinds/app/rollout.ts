@@ -43,8 +43,10 @@ export function pendingChange(
   const type = desired.metadata.annotations?.[WAIT_FOR]
   if (type !== undefined) {
     const condition = status.conditions?.find((one) => one.type === type)
+    // Strimzi replaces Ready with a condition NotReady.
+    const cause = condition ?? status.conditions?.find((one) => one.type === `Not${type}`)
     if (condition?.status !== 'True')
-      return `${title} is not ready${condition?.message ? `: ${condition.message}` : ''}`
+      return `${title} is not ready${cause?.message ? `: ${cause.message}` : ''}`
   }
   if ((status.observedGeneration ?? generation) < generation) return `${title} is being updated`
   if (desired.kind === 'Job' && !status.succeeded) return `${title} has not completed`
