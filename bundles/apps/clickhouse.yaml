@@ -117,6 +117,12 @@ values:
   # password keeps those in the spec from being guessed from the checksum.
   task: ${sha256(json([password("backup"), spec, platform.?monitoring.orValue(false)]))}
   keeperSizes: ${sizing({}, spec.clickhouseKeeper.resourcesPreset)}
+  areUp: ${readyServers == servers.size() && readyKeepers == keepers.size()}
+  isApplied: >-
+    ${live.?installation.?status.?status.orValue("") == "Completed" &&
+    live.installation.status.?taskIDsCompleted[?0].orValue("") == task &&
+    keepers.all(one, live.?keeper.?status.?status.orValue("") == "Completed" &&
+    live[?one].?spec.?template.?spec.?containers.orValue([]).exists(c, hasLimits(c, keeperSizes)))}
   bucket: '${spec.backup.s3Bucket.split("/", 2)}'
   hasServer: ${spec.backup.endpoint == "" && bucket.size() == 2}
   logTable: >-
@@ -168,8 +174,11 @@ objects:
               ${sha256(given(settings.password).orValue(password(user)))}
             ${user}/profile: '${settings.readonly ? "readonly" : "default"}'
             ${user}/networks/ip: ["::/0"]
-        $if platform.?monitoring.orValue(false):
-          settings:
+        settings:
+          # Two logs share the volume, and the operator allows each eleven files of 1000 MB.
+          logger/size: ${string(bytesOf(spec.logStorageSize) / 10)}
+          logger/count: "3"
+          $if platform.?monitoring.orValue(false):
             prometheus/endpoint: /metrics
             prometheus/port: "9363"
             prometheus/metrics: "true"
@@ -295,7 +304,8 @@ objects:
       metadata: { name: "${name}-backup-s3" }
       stringData:
         CLICKHOUSE_USERNAME: backup
-        CLICKHOUSE_PASSWORD: ${password("backup")}
+        CLICKHOUSE_PASSWORD: >-
+          ${given(spec.users.?backup.?password.orValue("")).orValue(password("backup"))}
         # Tables of the server through which clients start backups.
         API_CREATE_INTEGRATION_TABLES: "true"
         ALLOW_EMPTY_BACKUPS: "true"
@@ -363,14 +373,11 @@ objects:
         podMetricsEndpoints: [{ port: metrics }]
 
 # "Completed" stays when servers fail later.
-ready: >-
-  live.installation.status.status == "Completed" && readyServers == servers.size() &&
-  (!spec.clickhouseKeeper.enabled || live.keeper.status.status == "Completed") &&
-  readyKeepers == keepers.size() && live.installation.status.taskIDsCompleted[0] == task &&
-  keepers.all(one, live[one].spec.template.spec.containers.exists(c, hasLimits(c, keeperSizes)))
+ready: isApplied && areUp
 progress: >-
   ${readyServers} of ${servers.size()} servers${readyKeepers == keepers.size() ? ""
-  : " and " + string(readyKeepers) + " of " + string(keepers.size()) + " keepers"} are ready
+  : " and " + string(readyKeepers) + " of " + string(keepers.size()) + " keepers"} are ready${
+  areUp && !isApplied ? ", but the operator has not finished the change" : ""}
 
 warnings:
   - $if live.?installation.?status.?status.orValue("") == "Aborted": >-

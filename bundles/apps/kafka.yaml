@@ -99,6 +99,7 @@ values:
     (!("running" in live) || live.running.?metadata.?annotations[?"apps.keelson.io/controllers"]
     .orValue("") == "own")}
   group: 'kafka.strimzi.io/${isNew ? "v1" : "v1beta2"}'
+  coreGroup: 'core.strimzi.io/${isNew ? "v1" : "v1beta2"}'
   state: "${isNew ? live.?running.?status.orValue({}) : live.?cluster.?status.orValue({})}"
   # An upgrade must not lock out the clients of a listener that an earlier release left open.
   before: ${live.?running.or(live.?runningBeta).orValue({})}
@@ -111,8 +112,17 @@ values:
     $if isNew:
       brokers: { role: broker, own: "${spec.kafka}" }
       controllers: { role: controller, own: "${spec.zookeeper}" }
+  # The Kafka stays Ready for minutes after its servers have failed, so their pods count too.
+  podSets:
+    brokers: '${name}-${isNew ? name + "-brokers" : "kafka"}'
+    metadata: '${name}-${isNew ? name + "-controllers" : "zookeeper"}'
+  readyBrokers: ${live[?podSets.brokers].?status.?readyPods.orValue(0)}
+  readyMetadata: ${live[?podSets.metadata].?status.?readyPods.orValue(0)}
+  problems: ${state.?conditions.orValue([]).filter(c, c.type == "NotReady" && has(c.message))}
 
 reads:
+  $for role, podSet in podSets:
+    ${podSet}: { apiVersion: "${coreGroup}", kind: StrimziPodSet, metadata: { name: "${podSet}" } }
   definition:
     apiVersion: apiextensions.k8s.io/v1
     kind: CustomResourceDefinition
@@ -283,7 +293,8 @@ objects:
         topicName: ${topic.name}
         partitions: ${topic.?partitions}
         replicas: ${topic.?replicas}
-        config: ${topic.?config}
+        # Server-side apply turns a map that loses its last key into null, which the CRD refuses.
+        $if topic.?config.orValue({}).size() > 0: { config: "${topic.config}" }
 
   $if platform.?monitoring.orValue(false):
     scrape:
@@ -294,10 +305,12 @@ objects:
         selector: { matchLabels: { strimzi.io/cluster: "${name}" } }
         podMetricsEndpoints: [{ port: tcp-prometheus }]
 
-ready: state.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
+ready: >-
+  state.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True") &&
+  readyBrokers >= spec.kafka.replicas && readyMetadata >= spec.zookeeper.replicas
 progress: >-
-  ${state.?conditions.orValue([]).filter(c, c.type == "NotReady")
-  .map(c, has(c.message) ? c.message : "").join()}
+  ${readyBrokers} of ${spec.kafka.replicas} brokers and ${readyMetadata} of
+  ${spec.zookeeper.replicas} metadata nodes are ready${problems.map(c, ": " + c.message).join()}
 
 warnings:
   - $if isOpen: >-

@@ -4,6 +4,10 @@ kind: ClusterRole
 metadata:
   name: keelson-apps
 rules:
+  # Kafka's status counts its ready pods.
+  - apiGroups: [core.strimzi.io]
+    resources: [strimzipodsets]
+    verbs: [get, list, watch]
   - apiGroups: [keelson.io]
     resources: [managedapps, managedapps/status]
     verbs: [get, list, watch, patch]

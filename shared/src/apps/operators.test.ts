@@ -38,6 +38,26 @@ describe('Kafka', () => {
     if (!needsLogin) expect(rendered.warnings).toEqual([OPEN])
   })
 
+  it.each([
+    [3, 3, true],
+    [0, 3, false],
+    [3, 2, false],
+  ])('counts %d brokers and %d ZooKeepers while Strimzi says Ready', (brokers, nodes, isReady) => {
+    const live = {
+      cluster: { status: { conditions: [{ type: 'Ready', status: 'True' }] } },
+      'kafka-a-kafka': { status: { readyPods: brokers } },
+      'kafka-a-zookeeper': { status: { readyPods: nodes } },
+    }
+    const progress = `${brokers} of 3 brokers and ${nodes} of 3 metadata nodes are ready`
+    expect(render({}, live)).toMatchObject({ isReady, progress })
+  })
+
+  it('omits the config of a topic without settings', () => {
+    const topic = (config: Fields) => text(render({ topics: [{ name: 'a', config }] }), 'topic-a')
+    expect(topic({ 'retention.ms': 1 })).toContain('"config":{"retention.ms":1}')
+    expect(topic({})).not.toContain('config')
+  })
+
   it('reports a change that Strimzi skips', () => {
     const conditions = [{ type: 'Warning', reason: 'ScaleDownPreventionCheck', message: 'in use' }]
     expect(render({}, { cluster: { status: { conditions } } }).warnings).toEqual(['in use'])
@@ -287,6 +307,25 @@ describe('Etcd', () => {
     const formed = render({}, { before: { status: { clusterID: '1' } } })
     expect(text(formed, 'cluster')).not.toContain('progressDeadlineSeconds')
   })
+})
+
+it("fits ClickHouse's logs into their volume", () => {
+  const rendered = renderer('clickhouse')({ logStorageSize: '1G' })
+  expect(text(rendered, 'installation')).toContain('"logger/size":"100000000","logger/count":"3"')
+})
+
+it("gives ClickHouse's backups the password of a listed backup user", () => {
+  const backup = { enabled: true, s3Bucket: 'backups' }
+  const rendered = renderer('clickhouse')({ backup, users: { backup: { password: 'own' } } })
+  expect(text(rendered, 's3')).toContain(`"CLICKHOUSE_PASSWORD":"${btoa('own')}"`)
+})
+
+it('says why ClickHouse is not ready although its servers are', () => {
+  const spec = { replicas: 1, clickhouseKeeper: { enabled: false } }
+  const live = { 'chi-clickhouse-a-clickhouse-0-0': { status: { readyReplicas: 1 } } }
+  expect(renderer('clickhouse')(spec, live).progress).toBe(
+    '1 of 1 servers are ready, but the operator has not finished the change',
+  )
 })
 
 it('owns the claims of current and removed ClickHouse Keepers', () => {
