@@ -114,7 +114,8 @@ async function attach(root: string, resources: AsyncDisposableStack): Promise<Te
       }),
     async apply(...items) {
       const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
-      const args = ['apply', '--request-timeout=4m', '--filename=-']
+      // To validate a List, kubectl fetches the schemas of all CRDs, which can time out.
+      const args = ['apply', '--validate=false', '--request-timeout=4m', '--filename=-']
       await runCommand(CTL, [root, 'kubectl', ...args], { input })
     },
     async serviceAddress(namespace, name) {
