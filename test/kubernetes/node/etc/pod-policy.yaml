@@ -7,6 +7,12 @@ spec:
   matchConstraints:
     resourceRules:
       - { operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods] }
+  matchConditions:
+    # An apply configuration fails on a container that lists a port twice, as virt-api does.
+    - name: unique-ports
+      expression: |
+        object.spec.?containers.orValue([]).all(container, container.?ports.orValue([]).all(port,
+          container.ports.exists_one(other, other.containerPort == port.containerPort && other.protocol == port.protocol)))
   reinvocationPolicy: IfNeeded
   mutations:
     - patchType: ApplyConfiguration
