@@ -76,7 +76,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
     const owner = { tenant: tenantOf(namespace), kubernetes }
     const wanted = buildVolumeRequest(disk, found)
     if (beginning.as === 'Copy') {
-      const importing = await fillingOf(beginning.claim)
+      const importing = beginning.claim && (await fillingOf(beginning.claim))
       if (importing) return wait(disk, { reason: 'SourceNotReady', message: importing })
       const { replicas, sizeBytes, storageClass } = wanted.spec
       const copy = { volume: beginning.volume.meta!.name, name: wanted.name }

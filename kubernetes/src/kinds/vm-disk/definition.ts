@@ -19,6 +19,7 @@ export interface VmDisk extends AppObject {
       readonly http?: { readonly url: string }
       readonly upload?: object
       readonly disk?: { readonly name: string }
+      readonly volume?: { readonly name: string }
     }
     readonly optical?: boolean
     readonly storage: number | string
@@ -59,9 +60,9 @@ const RULES = [
   nameRule(DISK_PREFIX),
   {
     rule: `[has(self.spec.source.image), has(self.spec.source.http), has(self.spec.source.upload),
-      has(self.spec.source.disk)].filter(one, one).size() <= 1`,
+      has(self.spec.source.disk), has(self.spec.source.volume)].filter(one, one).size() <= 1`,
     message:
-      'a disk can have only one source: image, http, upload or disk; without one it is blank',
+      'a disk can have only one source: image, http, upload, disk or volume; without one it is blank',
   },
   {
     rule: "quantity(string(self.spec.storage)).isGreaterThan(quantity('0'))",
@@ -128,6 +129,10 @@ export const VM_DISK_DEFINITION = appDefinition({
           description: 'Waits for an upload with virtctl image-upload.',
         },
         disk: { ...NAMED, description: 'A copy of another disk of the same namespace.' },
+        volume: {
+          ...NAMED,
+          description: 'A copy of a Keelson volume of the same tenant, such as a restored backup.',
+        },
       },
     },
     optical: { type: 'boolean', default: false, description: 'Whether it is a CD-ROM.' },

@@ -52,6 +52,19 @@ it.each([
   expect(resolveDiskSource(disk(source), known)).toMatchObject(expected)
 })
 
+it.each([
+  ['Copy', 'tenant-shop', 'old', { name: 'shop--old', tenant: 'shop' }],
+  ['Copy', 'default', 'old', { name: 'old', labels: { 'keelson.io/namespace': 'default' } }],
+  ['Missing', 'default', 'old', { name: 'old' }],
+  ['Missing', 'tenant-shop', 'old', { name: 'old' }],
+  ['Missing', 'tenant-shop', 'bank--old', { name: 'bank--old', tenant: 'bank' }],
+  ['Missing', 'tenant-shop', 'golden', { name: 'golden', tenant: 'shop' }],
+])('copies only its own unclaimed volumes: %s in %s for %s', (expected, namespace, name, meta) => {
+  const volumes = new Map([[meta.name, Volume.fromPartial({ meta })]])
+  const wanted = { ...disk({ volume: { name } }), metadata: { name: 'new', namespace } }
+  expect(resolveDiskSource(wanted, { ...known, volumes }).as).toBe(expected)
+})
+
 it('names the images that there are', () => {
   const message = 'there is no image "unbuntu": there are debian-13, ubuntu'
   expect(resolveDiskSource(disk({ image: { name: 'unbuntu' } }), known)).toEqual({

@@ -3,11 +3,14 @@ import { expect, it } from 'vitest'
 import { cdiImportProgress, diskReadyCondition } from './status.ts'
 
 const volume = (phase: VolumePhase) => Volume.fromPartial({ status: { phase } })
-const { VOLUME_PHASE_PENDING, VOLUME_PHASE_READY } = VolumePhase
+const { VOLUME_PHASE_DEGRADED, VOLUME_PHASE_FAILED, VOLUME_PHASE_PENDING, VOLUME_PHASE_READY } =
+  VolumePhase
 
 it.each([
   [VOLUME_PHASE_READY, undefined, 'True', ''],
   [VOLUME_PHASE_PENDING, undefined, 'False', 'its replicas are being created'],
+  [VOLUME_PHASE_DEGRADED, undefined, 'False', 'some of its replicas are offline or not up to date'],
+  [VOLUME_PHASE_FAILED, undefined, 'False', 'none of its replicas is usable'],
   [VOLUME_PHASE_READY, { reason: 'Filling', message: 'half' }, 'False', 'half'],
 ])('knows whether a disk can be used', (phase, waiting, status, message) => {
   expect(diskReadyCondition(volume(phase), waiting)).toMatchObject({

@@ -7,6 +7,18 @@ import { failingConditionsText, formatQuantity } from '../published/index.ts'
 /** Why a disk is not ready. */
 export type NotReadyReason = Pick<ConditionInput, 'message' | 'reason'>
 
+const CREATING: NotReadyReason = { reason: 'Making', message: 'its replicas are being created' }
+const UNHEALTHY: Readonly<Partial<Record<VolumePhase, NotReadyReason>>> = {
+  [VolumePhase.VOLUME_PHASE_DEGRADED]: {
+    reason: 'Degraded',
+    message: 'some of its replicas are offline or not up to date',
+  },
+  [VolumePhase.VOLUME_PHASE_FAILED]: {
+    reason: 'Failed',
+    message: 'none of its replicas is usable',
+  },
+}
+
 /** Whether a disk can be used, from its volume and what else is waited for. */
 export function diskReadyCondition(
   { status }: Volume,
@@ -15,8 +27,9 @@ export function diskReadyCondition(
   if (waiting) return { type: 'Ready', status: 'False', ...waiting }
   if (status!.phase === VolumePhase.VOLUME_PHASE_READY)
     return { type: 'Ready', status: 'True', reason: 'Ready', message: '' }
-  const message = failingConditionsText(status!.conditions) || 'its replicas are being created'
-  return { type: 'Ready', status: 'False', reason: 'Making', message }
+  const state = UNHEALTHY[status!.phase] ?? CREATING
+  const message = failingConditionsText(status!.conditions) || state.message
+  return { type: 'Ready', status: 'False', reason: state.reason, message }
 }
 
 /** What else is shown. */
