@@ -13,6 +13,7 @@ import { hosts } from './host/index.ts'
 import { createInstallController } from './installed/index.ts'
 import {
   createClaimCleanupController,
+  createDualAttachController,
   createKubeVirtController,
   createVmAdoptionController,
   reportKubeVirt,
@@ -88,6 +89,7 @@ export function createAllControllers(
     createPersistentVolumeController(world),
     comparePersistentVolumes(world),
     createKubeVirtController(world, { VMInstance: createInstanceGuestResolver(world) }),
+    createDualAttachController(world),
     reportKubeVirt(world),
     createVmAdoptionController(world),
     createClaimCleanupController(world),

@@ -11,6 +11,7 @@ import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson } from '../published/index.ts'
 import { createApplier } from './apply.ts'
+import { attachmentProblem } from './attachments.ts'
 import { findHeldDisks } from './disk-users.ts'
 import { whyUnsupportedByKubeVirt } from './domain.ts'
 import { watchKubeVirt } from './engine.ts'
@@ -29,11 +30,13 @@ import { powerRequestOf, toRunStrategy } from './strategy.ts'
 import { buildKubeVirtVm, powerAndPlacement, predatesRestart } from './vm-manifest.ts'
 import { watchVmNodeMapping } from './vm-nodes.ts'
 
-/** What an object says of its VM's guest, or what it waits for as a sentence. */
-export type GuestResolver = (
-  vm: VirtualMachine,
-  object: KubernetesObject,
-) => Promise<Guest | string>
+/** Finds the guests of one kind of object. */
+export interface GuestResolver {
+  /** What an object says of its VM's guest, or what it waits for as a sentence. */
+  resolve(vm: VirtualMachine, object: KubernetesObject): Promise<Guest | string>
+  /** Names each VM whose object changes. Settings such as the firmware are not in its record. */
+  follow(look: (vm: string) => void): void
+}
 
 /** How often it is looked whether what was missing is there. */
 const AGAIN_MS = 15_000
@@ -67,8 +70,10 @@ export function createKubeVirtController(
   async function guestOf(vm: VirtualMachine): Promise<Guest | string> {
     const { kubernetes } = vm.meta!
     if (!kubernetes) return plainGuest(vm)
-    const find = guests[kubernetes.kind]
-    return find ? find(vm, kubernetes) : `no controller handles objects of kind ${kubernetes.kind}`
+    const resolver = guests[kubernetes.kind]
+    return resolver
+      ? resolver.resolve(vm, kubernetes)
+      : `no controller handles objects of kind ${kubernetes.kind}`
   }
 
   /** Steers a VM to its assigned node, and reports its status. */
@@ -78,9 +83,11 @@ export function createKubeVirtController(
   ): Promise<number | undefined> {
     const isMigrating = (await engine.find())?.hasOpenMigration(kubeVirtVmKey(machine)) ?? false
     const trouble = instance ? await move(machine, instance, isMigrating) : ''
-    await tell({ machine, seen, instance }, trouble, refusal)
+    const remark = (await attachmentProblem(world, instance)) || refusal
+    await tell({ machine, seen, instance }, trouble, remark)
     if (trouble || machine.status!.targetNode) return SOON_MS
-    return refusal ? AGAIN_MS : undefined
+    // A failed attachment does not change the instance.
+    return remark || instance?.status?.phase === 'Scheduling' ? AGAIN_MS : undefined
   }
 
   async function tell(
@@ -197,6 +204,7 @@ export function createKubeVirtController(
     follow(look) {
       engine.follow((_, vm) => look(vm))
       virtualMachines.onChange(look)
+      for (const resolver of Object.values(guests)) resolver.follow(look)
     },
     async reconcile(name) {
       const machine = virtualMachines.all().get(name)

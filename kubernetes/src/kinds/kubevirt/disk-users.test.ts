@@ -1,8 +1,8 @@
 import { Volume } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import type { ObjectKind } from '../../api-server/index.ts'
-import { findHeldDisks, whyNoDualAttach } from './disk-users.ts'
+import { findHeldDisks, requestDualAttach } from './disk-users.ts'
 import type { KubeVirtVmi } from './objects.ts'
 
 function instance(phase: string, device: object = {}, name = 'web'): KubeVirtVmi {
@@ -18,15 +18,17 @@ function migration(phase: string, vmiName = 'web'): object {
 /** A kind without a list is not installed. */
 function reasonWith(
   lists: Readonly<Record<string, readonly object[]>>,
+  patch = vi.fn(),
 ): Promise<string | undefined> {
   const api = {
+    patch,
     get: async () => ({ spec: { claimRef: { namespace: 'shop', name: 'data' } } }) as never,
     async list({ kind }: ObjectKind) {
       if (!lists[kind]) throw new KeelsonError('NOT_FOUND', kind)
       return lists[kind] as never
     },
   }
-  return whyNoDualAttach(api, Volume.fromPartial({ meta: { name: 'pvc-1' } }))
+  return requestDualAttach(api as never, Volume.fromPartial({ meta: { name: 'pvc-1' } }))
 }
 
 const running = instance('Running')
@@ -48,6 +50,16 @@ it.each([
 ])('allows a second node for %s: %s', async (_, isAllowed, instances, migrations) => {
   const lists = { VirtualMachineInstance: instances, VirtualMachineInstanceMigration: migrations }
   expect((await reasonWith(lists)) === undefined).toBe(isAllowed)
+})
+
+it('allows a migration only once its instance cannot be replaced', async () => {
+  const lists = {
+    VirtualMachineInstance: [running],
+    VirtualMachineInstanceMigration: [migration('Scheduling')],
+  }
+  const patch = vi.fn().mockRejectedValue(new KeelsonError('ABORTED', 'changed'))
+  await expect(reasonWith(lists, patch)).rejects.toThrow('changed')
+  expect(patch.mock.lastCall?.[2].metadata.finalizers).toEqual(['keelson.io/dual-attach'])
 })
 
 it('protects a VM between two instances, and leaves other claims alone', async () => {

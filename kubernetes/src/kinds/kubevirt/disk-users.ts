@@ -3,8 +3,13 @@
  * of pods, and forgets a force-deleted pod while its guest may still run.
  */
 import type { Volume } from '@keelson/shared/api'
-import { ifFound } from '@keelson/shared/errors'
-import type { ApiServer, KubeObject, ObjectKind } from '../../api-server/index.ts'
+import { ifFound, isCode } from '@keelson/shared/errors'
+import {
+  type ApiServer,
+  finalizerNamed,
+  type KubeObject,
+  type ObjectKind,
+} from '../../api-server/index.ts'
 import { claimOf } from '../../cluster/index.ts'
 import { PERSISTENT_VOLUMES, type PersistentVolume } from '../persistent-volume/index.ts'
 import type { Guest, GuestDisk } from './guest.ts'
@@ -19,13 +24,22 @@ import {
   VIRTUAL_MACHINES,
 } from './objects.ts'
 
-/** Whether a guest with this spec writes to a claim, and expects to be its only writer. */
-function ownsClaim({ domain, volumes = [] }: InstanceSpec, claim: string): boolean {
-  return volumes.some(({ dataVolume, name, persistentVolumeClaim }) => {
-    if ((persistentVolumeClaim?.claimName ?? dataVolume?.name) !== claim) return false
+/** Keeps KubeVirt from replacing an instance while two nodes have its disks. */
+export const DUAL_ATTACH = finalizerNamed('keelson.io/dual-attach')
+/** KubeVirt updates an instance several times as its migration starts. */
+const MAX_ATTEMPTS = 5
+
+/** The claims of which a guest with this spec expects to be the only writer. */
+export function exclusiveClaims({ domain, volumes = [] }: InstanceSpec): readonly string[] {
+  return volumes.flatMap(({ dataVolume, name, persistentVolumeClaim }) => {
     const device = domain?.devices?.disks?.find((one) => one.name === name)
-    return !device?.cdrom && !device?.disk?.readonly && !device?.shareable
+    if (device?.cdrom || device?.disk?.readonly || device?.shareable) return []
+    return persistentVolumeClaim?.claimName ?? dataVolume?.name ?? []
   })
+}
+
+function ownsClaim(spec: InstanceSpec, claim: string): boolean {
+  return exclusiveClaims(spec).includes(claim)
 }
 
 /** An unplugged volume stays in the status until the guest has released it. */
@@ -48,11 +62,24 @@ async function findClaim(api: Pick<ApiServer, 'get'>, volume: Volume): Promise<r
   return [namespace, name]
 }
 
-/** Why a volume must not be attached on a second node; undefined if it may be. */
-export async function whyNoDualAttach(
-  api: Pick<ApiServer, 'get' | 'list'>,
+/**
+ * Returns why a volume must not be attached on a second node, or undefined if it may be. A
+ * migrating instance first gets its finalizer: ABORTED if the instance keeps changing.
+ */
+export async function requestDualAttach(
+  api: ApiServer,
   volume: Volume,
 ): Promise<string | undefined> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await tryDualAttach(api, volume)
+    } catch (error) {
+      if (!isCode(error, 'ABORTED') || attempt === MAX_ATTEMPTS) throw error
+    }
+  }
+}
+
+async function tryDualAttach(api: ApiServer, volume: Volume): Promise<string | undefined> {
   const [namespace, claim] = await findClaim(api, volume)
   if (!namespace || !claim) return undefined
   const list = async <T extends KubeObject>(kind: ObjectKind): Promise<readonly T[]> =>
@@ -60,9 +87,12 @@ export async function whyNoDualAttach(
   const instances = (await list<KubeVirtVmi>(INSTANCES)).filter((one) => holdsClaim(one, claim))
   const [instance] = instances
   if (instances.length > 1) return `${instances.length} VMs in ${namespace} use it`
-  if (instance?.status?.phase === 'Running') {
+  if (instance?.status?.phase === 'Running' && !instance.metadata.deletionTimestamp) {
     const open = (await list<Migration>(MIGRATIONS)).filter((one) => !hasEnded(one))
-    if (open.some(({ spec }) => spec.vmiName === instance.metadata.name)) return undefined
+    if (open.some(({ spec }) => spec.vmiName === instance.metadata.name)) {
+      if (!DUAL_ATTACH.isHeld(instance)) await DUAL_ATTACH.hold(api, INSTANCES, instance)
+      return undefined
+    }
   }
   const user =
     instance ??

@@ -1,10 +1,11 @@
 /** The KubeVirt engine: runs the VMs that Keelson places, and reports their status. */
 export * from './adopt.ts'
 export * from './apply.ts'
+export { createDualAttachController } from './attachments.ts'
 export * from './claim-cleanup.ts'
 export * from './claims.ts'
 export * from './controller.ts'
-export { whyNoDualAttach } from './disk-users.ts'
+export { requestDualAttach } from './disk-users.ts'
 export * from './engine.ts'
 export * from './finalizer.ts'
 export * from './guest.ts'

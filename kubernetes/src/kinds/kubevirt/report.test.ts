@@ -74,3 +74,16 @@ it.each([
   const conditions = [{ type: 'Paused', status: 'True', reason }]
   expect(report(vm('Paused'), instance({ phase: 'Running', conditions }))?.message).toMatch(message)
 })
+
+it('omits link-local addresses', () => {
+  const interfaces = [{ name: 'default', ipAddresses: ['10.0.0.7', 'fe80::1'] }]
+  expect(report(undefined, instance({ interfaces }))?.addresses).toEqual([
+    { interface: 'default', ipAddresses: ['10.0.0.7'] },
+  ])
+})
+
+it("gives the way out of virt-handler's stale record", () => {
+  const message = 'can not add ghost record when entry already exists with differing UID'
+  const conditions = [{ type: 'Synchronized', status: 'False', message }]
+  expect(report(undefined, instance({ conditions }))?.message).toMatch('stop the VM and start it')
+})

@@ -35,7 +35,9 @@ export function engineReport(
     startedAt: startedAt ? new Date(startedAt) : undefined,
     addresses: interfaces.flatMap(({ ipAddress, ipAddresses = [], name }) => {
       const all = ipAddresses.length > 0 ? [...ipAddresses] : ipAddress ? [ipAddress] : []
-      return name && all.length > 0 ? [{ interface: name, ipAddresses: all }] : []
+      // The guest agent also lists link-local addresses.
+      const usable = all.filter((address) => !address.startsWith('fe80:'))
+      return name && usable.length > 0 ? [{ interface: name, ipAddresses: usable }] : []
     }),
   }
 }
@@ -68,6 +70,9 @@ function troubleOf(conditions: readonly KubeVirtCondition[]): string {
       message &&
       (type === 'Failure' ? status === 'True' : NEEDED.includes(type) && status === 'False'),
   )
+  // KubeVirt 1.8 can keep this record of a force-deleted pod after its guest has ended.
+  if (trouble?.message?.includes('ghost record when entry already exists'))
+    return 'virt-handler still knows the previous guest; if this lasts, stop the VM and start it again'
   return trouble?.message ?? ''
 }
 

@@ -12,7 +12,8 @@ import type { ControllerContext } from '../context.ts'
 import { type ClaimLookup, createClaimLookup } from '../persistent-volume/index.ts'
 import { NODES, watchNodeMapping } from './node-mapping.ts'
 
-const ATTACHMENTS: ObjectKind = {
+/** Kubernetes' VolumeAttachments. */
+export const ATTACHMENTS: ObjectKind = {
   apiVersion: 'storage.k8s.io/v1',
   kind: 'VolumeAttachment',
   plural: 'volumeattachments',
@@ -36,6 +37,7 @@ export interface Attachment extends KubeObject {
     readonly nodeName: string
     readonly source?: { readonly persistentVolumeName?: string }
   }
+  readonly status?: { readonly attachError?: { readonly message?: string } }
 }
 
 /** Whether a pod must leave a draining node; pods that belong to the node itself stay. */

@@ -1,5 +1,6 @@
 /** Builds the KubeVirt guest configuration of a VMInstance. */
 import { ownerReference } from '../../api-server/index.ts'
+import { recordName } from '../../cluster/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { hasPreference } from '../instance-type/index.ts'
 import type { GuestResolver } from '../kubevirt/index.ts'
@@ -9,11 +10,11 @@ import { instanceNetworkNames } from './networks.ts'
 import { firmwareUuid, fullName, secretNames, serviceSelector } from './objects.ts'
 import { resolveInstanceSize } from './size.ts'
 
-/** Makes the function that finds it. */
+/** Creates the resolver. */
 export function createInstanceGuestResolver({ api, objects }: ControllerContext): GuestResolver {
   const instances = objects<VmInstance>(VM_INSTANCES)
   const disks = objects<VmDisk>(VM_DISKS)
-  return async (vm, { name, namespace, uid }) => {
+  const resolve: GuestResolver['resolve'] = async (vm, { name, namespace, uid }) => {
     await Promise.all([instances.listed, disks.listed])
     const instance = instances.all().get(`${namespace}/${name}`)
     if (instance?.metadata.uid !== uid) return `VMInstance ${namespace}/${name} is gone`
@@ -43,6 +44,15 @@ export function createInstanceGuestResolver({ api, objects }: ControllerContext)
       networks: instanceNetworkNames(spec).map((name) => ({ name, network: name })),
       ...secretNames(instance),
     }
+  }
+  return {
+    resolve,
+    follow(look) {
+      instances.onChange((key) => {
+        const [namespace = '', name = ''] = key.split('/')
+        look(recordName(VM_INSTANCES.kind, namespace, name))
+      })
+    },
   }
 }
 
