@@ -20,8 +20,6 @@ export interface ControlPlaneOptions {
   readonly kwok?: boolean
   /** Where the scheduler asks for `/filter` and `/prioritize`: "http://127.0.0.1:1234". */
   readonly schedulerExtender?: string
-  /** More flags for the API server. */
-  readonly apiServerFlags?: readonly string[]
 }
 
 /** A running control plane. */
@@ -44,7 +42,6 @@ export interface ControlPlane extends AsyncDisposable {
 
 /** Starts everything, and waits until pods can be made. */
 export async function startControlPlane({
-  apiServerFlags = [],
   kwok = false,
   schedulerExtender,
 }: ControlPlaneOptions = {}): Promise<ControlPlane> {
@@ -58,7 +55,6 @@ export async function startControlPlane({
   const kubeconfig = join(directory, 'kubeconfig')
   const kubectlProgram = await kubernetesProgram('kubectl')
   const flags = flagsOf(directory, etcdPort, port)
-  flags['kube-apiserver'].push(...apiServerFlags)
   const running = new Map<Part, Program>()
   /** Parts that are started again when they end by themselves: some give up without a server. */
   const kept = new Map<Part, () => void>()

@@ -3,10 +3,11 @@
  * devices, and the pod of `deploy/kubernetes/csi` with its own rights. kwok plays the kubelet of
  * the node, so that nothing is mounted.
  */
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { DRIVER, NODE_SEGMENT } from '@keelson/shared/csi'
+import { parse } from 'yaml'
 import { type EndToEnd, poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
 import { access } from '../programs/index.ts'
 import { type Container, startContainer } from './containers.ts'
@@ -30,9 +31,9 @@ export interface Driver extends AsyncDisposable {
 }
 
 /** Starts everything. The host has a pool, and is a node of Kubernetes. */
-export async function startDriver(apiServerFlags: readonly string[] = []): Promise<Driver> {
+export async function startDriver(): Promise<Driver> {
   await using started = new AsyncDisposableStack()
-  const kubernetes = started.use(await startControlPlane({ apiServerFlags, kwok: true }))
+  const kubernetes = started.use(await startControlPlane({ kwok: true }))
   const devices = join(kubernetes.directory, 'devices')
   const keelson = started.use(await startEndToEnd(undefined, ['--device-dir', devices]))
   const pool = await poolDirectory(keelson, 'pool')
@@ -92,12 +93,13 @@ interface Spec {
   readonly args: readonly string[]
 }
 
-/** Starts what the Deployment says, with the rights of its account; and who cares for snapshots. */
-async function startPod(
-  kubernetes: ControlPlane,
-  keelson: EndToEnd,
+/** Starts the Deployment's containers and the snapshot controller, or `only` some containers. */
+export async function startPod(
+  kubernetes: Omit<ControlPlane, 'kill'>,
+  keelson: Pick<EndToEnd, 'directory' | 'keelson'>,
+  only?: readonly string[],
 ): Promise<Map<string, Container>> {
-  const { directory, kubeconfig, kubectl } = kubernetes
+  const { directory, kubeconfig } = kubernetes
   const path = (name: string) => join(directory, name)
   const { authority, server } = await access(join(keelson.directory, 'config.yaml'))
   const user = ['--user', 'kubernetes', '--role', 'kubernetes', '-o', 'json']
@@ -106,9 +108,8 @@ async function startPod(
   await writeFile(path('token'), token, { mode: 0o600 })
   const environment = { KEELSON_SERVER: server, NAMESPACE }
 
-  const inNamespace = ['--namespace', NAMESPACE]
-  const shown = await kubectl('get', 'deployment', '--output', 'json', ...inNamespace)
-  const { containers } = JSON.parse(shown).items[0].spec.template.spec
+  const deployment = await readFile(join(ROOT, 'deploy/kubernetes/csi/deployment.yaml'), 'utf8')
+  const { containers } = parse(deployment).spec.template.spec
   const account = await layerKubeconfig(kubernetes)
 
   const here = (text: string) =>
@@ -120,6 +121,7 @@ async function startPod(
   const patience = ['--retry-interval-max=2s']
   const started = new Map<string, Container>()
   for (const { args, command, image, name } of containers as Spec[]) {
+    if (only && !only.includes(name)) continue
     const [, program = ''] = /([^/]+):/.exec(image) ?? []
     const own = command?.[0]?.replace('/opt/keelson/', ROOT)
     const given = own ? [] : [`--kubeconfig=${account}`, ...patience]
@@ -131,6 +133,7 @@ async function startPod(
     })
     started.set(name, container)
   }
+  if (only) return started
   const controller = startContainer({
     program: await kubernetesProgram('snapshot-controller'),
     args: [`--kubeconfig=${kubeconfig}`, ...patience],

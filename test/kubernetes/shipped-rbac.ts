@@ -3,11 +3,13 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ControlPlane } from './control-plane.ts'
 
+type Cluster = Omit<ControlPlane, 'kill'>
+
 const MANIFESTS = join(import.meta.dirname, '../../deploy/kubernetes/csi')
 const NAMESPACE = '--namespace=keelson-csi'
 
 /** Applies the shipped RBAC, and returns a kubeconfig for the layer's ServiceAccount. */
-export async function applyShippedRbac(kubernetes: ControlPlane): Promise<string> {
+export async function applyShippedRbac(kubernetes: Cluster): Promise<string> {
   const roles = (await readdir(MANIFESTS)).filter((name) => name.startsWith('rbac'))
   const files = ['namespace.yaml', ...roles].map((name) => `--filename=${join(MANIFESTS, name)}`)
   await kubernetes.kubectl('apply', NAMESPACE, ...files)
@@ -15,7 +17,7 @@ export async function applyShippedRbac(kubernetes: ControlPlane): Promise<string
 }
 
 /** Writes a kubeconfig for the layer's ServiceAccount, which must exist, and returns its path. */
-export async function layerKubeconfig(kubernetes: ControlPlane): Promise<string> {
+export async function layerKubeconfig(kubernetes: Cluster): Promise<string> {
   const { directory, kubeconfig, kubectl } = kubernetes
   const config = JSON.parse(await readFile(kubeconfig, 'utf8'))
   const token = await kubectl('create', 'token', 'keelson-kubernetes', NAMESPACE, '--duration=24h')

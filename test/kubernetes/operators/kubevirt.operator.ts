@@ -1,16 +1,23 @@
 /**
- * A tenant's VM with KubeVirt's real webhooks, controllers and virtctl, but without a guest. Each
- * test builds on the one before. `--update` rewrites the recordings that the fake KubeVirt follows.
+ * A tenant's VM on real KubeVirt and CDI, with an emulated guest on two test nodes. Each test builds
+ * on the one before. `--update` rewrites the recordings that the fake KubeVirt follows.
  */
-import { writeFile } from 'node:fs/promises'
+import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { createLogger } from '@keelson/shared/logging'
+import { systemRng } from '@keelson/shared/runtime'
+import { createFakeClock } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
+import { createKubeVirtFencer } from '../../../agent/src/vms/kubevirt-watchdog.ts'
+import { WATCHDOG_MS } from '../../../agent/src/vms/plan-fencing.ts'
 import type { Answer } from '../api.ts'
-import { runCommand } from '../node/command.ts'
+import { CTL, runCommand, type WorkerNode } from '../node/index.ts'
 import { CORE, eventually, NAMESPACE } from './apps/tenant.ts'
-import { type Platform, startPlatform } from './kubevirt/platform.ts'
-import { lacksParts, suppliedPart } from './supplied-parts.ts'
+import { IMAGE_URL, type Platform, startPlatform } from './kubevirt/platform.ts'
+import { dataFile } from './kubevirt/shared-disks.ts'
+import { lacksCharts, lacksParts } from './supplied-parts.ts'
 
 type Json = Answer['body']
 
@@ -21,28 +28,25 @@ const NAME = 'vm-instance-web'
 const WEB = `${APPS}/vminstances/web`
 const VM = `${KUBEVIRT}/virtualmachines/${NAME}`
 const INSTANCE = `${KUBEVIRT}/virtualmachineinstances/${NAME}`
+const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id'
+const DISK_BYTES = 2 ** 27
 
 let platform: Platform
 
-const get = async (path: string): Promise<Json> => (await platform.kubernetes.ask('GET', path)).body
+const get = async (path: string): Promise<Json> => (await platform.node.ask('GET', path)).body
 const disks = (...names: readonly string[]): object[] => names.map((name) => ({ name }))
 
 /** Creates an object as the tenant, or merges into its spec. */
 async function order(kind: 'VMDisk' | 'VMInstance', name: string, spec: object): Promise<void> {
   const path = `${APPS}/${kind.toLowerCase()}s`
-  let answer = await platform.tenant.ask('PATCH', `${path}/${name}`, { spec })
+  let answer = await platform.ask('PATCH', `${path}/${name}`, { spec })
   if (answer.status === 404)
-    answer = await platform.tenant.ask('POST', path, {
-      apiVersion: GROUP,
-      kind,
-      metadata: { name },
-      spec,
-    })
+    answer = await platform.ask('POST', path, { apiVersion: GROUP, kind, metadata: { name }, spec })
   expect(answer.status, answer.body.message).toBeLessThan(300)
 }
 
 async function keelson(...args: string[]): Promise<void> {
-  const { code, stderr } = await platform.keelson.keelson(...args)
+  const { code, stderr } = await platform.keelson.cli(...args)
   expect(code, stderr).toBe(0)
 }
 
@@ -60,144 +64,334 @@ function reaches(path: string, state: RegExp, type = 'Ready'): Promise<void> {
   }).toMatch(state)
 }
 
+async function runsOn(node: string): Promise<void> {
+  await eventually(async () => {
+    const [ours, theirs] = [(await get(WEB)).status, (await get(INSTANCE)).status]
+    return [ours.phase, ours.host, theirs.phase, theirs.nodeName]
+  }).toEqual(['Running', node, 'Running', node])
+}
+
 function record(name: string, value: unknown): Promise<void> {
   return expect(stringify(value)).toMatchFileSnapshot(`../kubevirt-recordings/${name}.yaml`)
 }
 
-function virtctl({ kubeconfig }: { readonly kubeconfig: string }, verb: string): Promise<string> {
-  const args = [verb, NAME, `--kubeconfig=${kubeconfig}`, `--namespace=${NAMESPACE}`]
-  return runCommand(suppliedPart('virtctl'), args, { env: { HOME: platform.kubernetes.directory } })
+async function launcherPod(): Promise<string> {
+  const { nodeName } = (await get(INSTANCE)).status
+  const fields = `fieldSelector=status.phase=Running,spec.nodeName=${nodeName}`
+  return (await get(`${CORE}/pods?labelSelector=vm.kubevirt.io/name=${NAME}&${fields}`)).items[0]
+    .metadata.name
 }
 
-/** The nodes on which Kubernetes has attached a VMDisk. */
-async function attachmentsOf(disk: string): Promise<string[]> {
+async function askGuestAgent(execute: string, parameters: object): Promise<Json> {
+  const command = JSON.stringify({ execute, arguments: parameters })
+  const virsh = ['virsh', 'qemu-agent-command', '--timeout=60', `${NAMESPACE}_${NAME}`, command]
+  const output = await platform.node.kubectl(
+    'exec',
+    '-n',
+    NAMESPACE,
+    await launcherPod(),
+    '--',
+    ...virsh,
+  )
+  return JSON.parse(output).return
+}
+
+function startInGuest(script: string): Promise<Json> {
+  return askGuestAgent('guest-exec', {
+    path: '/bin/sh',
+    arg: ['-c', script],
+    'capture-output': true,
+  })
+}
+
+/** Runs a script in the guest, and returns its output. */
+async function inGuest(script: string): Promise<string> {
+  await reaches(INSTANCE, /^True/, 'AgentConnected')
+  const started = await startInGuest(script)
+  for (;;) {
+    const result = await askGuestAgent('guest-exec-status', started)
+    if (result.exited) return atob(result['out-data'] ?? '').trim()
+  }
+}
+
+async function volumeOf(disk: string): Promise<Json> {
   const { volume } = (await get(`${APPS}/vmdisks/${disk}`)).status
-  return (await get('/apis/storage.k8s.io/v1/volumeattachments')).items
-    .filter(
-      ({ spec, status }: Json) => status.attached && spec.source.persistentVolumeName === volume,
-    )
-    .map(({ spec }: Json) => spec.nodeName)
+  return platform.keelson.cluster.volumes.all().get(volume)
 }
 
-/** Waits until the VM runs on another node, and has its root disk only there. */
-function leaves(node: string): Promise<void> {
-  return eventually(async () => {
-    const { host, phase } = (await get(WEB)).status
-    expect(host).not.toBe(node)
-    expect(await attachmentsOf('root')).toEqual([host])
-    return phase
-  }).toEqual('Running')
+const fileOf = async (disk: string): Promise<string> =>
+  dataFile(platform.node, (await volumeOf(disk)).meta.uid)
+const deviceOf = async (disk: string): Promise<string> =>
+  (await runCommand('losetup', ['-nO', 'NAME', '--associated', await fileOf(disk)])).trim()
+const attachmentsOf = async (disk: string): Promise<string[]> =>
+  (await volumeOf(disk)).status.attachments.map(({ node }: Json) => node)
+const writing = (word: string): string => `echo ${word} | dd of=$(disk extra) conv=fsync`
+
+/** Writes to the hotplugged disk in the guest, and reads the volume outside. */
+async function writeAndVerify(word: string): Promise<void> {
+  await inGuest(writing(word))
+  expect(await runCommand('head', ['-c', `${word.length}`, await fileOf('extra')])).toBe(word)
 }
 
-/** Checks that an action moves the VM off its node without a restart. Returns that node. */
-async function migrates(action: (node: string) => Promise<unknown>): Promise<string> {
-  const { metadata, status } = await get(INSTANCE)
-  await action(status.nodeName)
-  await leaves(status.nodeName)
-  expect((await get(INSTANCE)).metadata.uid).toBe(metadata.uid)
-  return status.nodeName
+/** Checks that an action moves the guest without a reboot, and that the old node lets go. */
+async function migrates(node: string, action: () => Promise<unknown>): Promise<void> {
+  const boot = await inGuest(BOOT_ID)
+  await action()
+  await runsOn(node)
+  expect(await inGuest(BOOT_ID)).toBe(boot)
+  await eventually(() => attachmentsOf('root')).toEqual([node])
+  await eventually(async () =>
+    (await get(INSTANCE)).metadata.finalizers.includes('keelson.io/dual-attach'),
+  ).toEqual(false)
+}
+
+async function guestCount(node: WorkerNode): Promise<number> {
+  return (await node.exec('ps', '-eo', 'args')).split('-name guest=').length - 1
 }
 
 /** Only with a failover node can KubeVirt restart the VM elsewhere on its own. */
 async function reserveFailoverNode(): Promise<void> {
-  const file = join(platform.keelson.directory, 'policy.yaml')
+  const file = join(platform.node.directory, 'policy.yaml')
   const guarantees = [{ failureDomain: 'rack', mode: 'enforce' }]
   await writeFile(file, stringify({ scope: 'cluster', guarantees }))
   await keelson('placement', 'policy', 'set', '--file', file)
-  await eventually(async () => {
-    const { affinity } = (await get(VM)).spec.template.spec
-    return new Set(JSON.stringify(affinity).match(/sim-\w/g)).size
-  }).toEqual(2)
+  await eventually(async () => JSON.stringify((await get(INSTANCE)).spec)).toMatch('node-1')
 }
 
-const PARTS = ['virt-api', 'virt-controller', 'virtctl', 'kubevirt.json']
+async function stop(): Promise<void> {
+  await platform.virtctl('tenant', 'stop', NAME)
+  await reaches(WEB, /^False Stopped/)
+  await eventually(() => attachmentsOf('root')).toEqual([])
+  await eventually(async () => (await get(INSTANCE)).code).toEqual(404)
+}
 
-describe.skipIf(lacksParts('KubeVirt', ...PARTS))('KubeVirt', () => {
+async function startOnSecondNode(): Promise<void> {
+  await keelson('node', 'cordon', 'node-1')
+  await platform.virtctl('tenant', 'start', NAME)
+  await runsOn('node-2')
+  await keelson('node', 'uncordon', 'node-1')
+  await reaches(WEB, /^True Running: $/)
+}
+
+async function forceDelete(pod: string): Promise<void> {
+  expect((await platform.ask('DELETE', `${CORE}/pods/${pod}?gracePeriodSeconds=0`)).status).toBe(
+    200,
+  )
+}
+
+const isSkipped = lacksParts('KubeVirt', 'kubevirt', 'cdi') || lacksCharts('KubeVirt')
+
+describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
   beforeAll(async () => {
     platform = await startPlatform()
-  })
+  }, 3_600_000)
   afterAll(() => platform?.[Symbol.asyncDispose]())
 
+  it('imports a disk from a web server', async () => {
+    await order('VMDisk', 'root', { storage: '128Mi', source: { http: { url: IMAGE_URL } } })
+    await reaches(`${APPS}/vmdisks/root`, /^True/)
+    const { phase, progress } = (
+      await get(`/apis/cdi.kubevirt.io/v1beta1/namespaces/${NAMESPACE}/datavolumes/vm-disk-root`)
+    ).status
+    await record('imported', { phase, progress })
+  })
+
+  it('lets the tenant upload a disk', async () => {
+    const { node, virtctl } = platform
+    await order('VMDisk', 'extra', { storage: '128Mi', source: { upload: {} } })
+    await reaches(`${APPS}/vmdisks/extra`, /UploadReady/)
+    const file = join(node.directory, 'upload.img')
+    await writeFile(file, Buffer.alloc(2 ** 20, 'uploaded'))
+    const proxy = await node.serviceAddress('cozy-kubevirt-cdi', 'cdi-uploadproxy')
+    const flags = ['--no-create', '--insecure', `--uploadproxy-url=https://${proxy}`]
+    await virtctl('tenant', 'image-upload', 'dv', 'vm-disk-extra', `--image-path=${file}`, ...flags)
+    await reaches(`${APPS}/vmdisks/extra`, /^True/)
+  })
+
   it("shows a webhook's refusal", async () => {
+    await keelson('node', 'cordon', 'node-1')
     await order('VMInstance', 'web', { instanceType: 'u1.nano', disks: disks('root') })
-    for (const name of ['root', 'extra']) await order('VMDisk', name, { storage: '1Gi' })
-    await reaches(WEB, /^False .*KubeVirt refuses the VM: .*; change instanceType/)
+    await reaches(WEB, /^False .*KubeVirt refuses the VM/)
+    await keelson('node', 'uncordon', 'node-1')
     const { message } = await conditionOf(WEB, 'Ready')
     await record('vm-refusal', /the VM: (.*); change instanceType/.exec(message)![1])
   })
 
-  it('starts the corrected VM', async () => {
-    await order('VMInstance', 'web', { instanceType: 'u1.small' })
-    await reaches(WEB, /^True Running: $/)
+  it('boots the corrected VM', async () => {
+    await order('VMInstance', 'web', { instanceProfile: 'alpine' })
+    await runsOn('node-2')
+    expect(await inGuest('disk root')).toBe('/dev/vda')
   })
 
   it('hotplugs a disk', async () => {
     await order('VMInstance', 'web', { disks: disks('root', 'extra') })
-    await eventually(async () => {
-      const { volumeStatus } = (await get(INSTANCE)).status
-      return volumeStatus.find(({ name }: Json) => name === 'disk-extra').phase
-    }).toEqual('Ready')
+    await eventually(
+      async () =>
+        (await get(INSTANCE)).status.volumeStatus.find(({ name }: Json) => name === 'disk-extra')
+          .phase,
+    ).toEqual('Ready')
+    await eventually(() => inGuest('head -c 8 "$(disk extra)"')).toEqual('uploaded')
     await reaches(WEB, /^True Running: $/)
+    const { spec, status } = await get(INSTANCE)
+    const extra = (list: readonly Json[]): Json => list.find(({ name }) => name === 'disk-extra')
+    const {
+      name,
+      persistentVolumeClaimInfo: { claimName },
+      phase,
+      reason,
+    } = extra(status.volumeStatus)
+    await record('hotplugged', {
+      volume: extra(spec.volumes),
+      status: { name, persistentVolumeClaimInfo: { claimName }, phase, reason },
+    })
   })
 
-  it('migrates with that disk in a Keelson drain', async () => {
-    const source = await migrates((node) =>
-      keelson('node', 'drain', node, '--keep-replicas', '--timeout=15m'),
+  it('migrates with that disk when its node enters maintenance mode', async () => {
+    await migrates('node-1', () =>
+      keelson('node', 'drain', 'node-2', '--keep-replicas', '--timeout=15m'),
     )
-    await eventually(() => attachmentsOf('extra')).toEqual(await attachmentsOf('root'))
-    await keelson('node', 'restore', source)
+    await writeAndVerify('drained')
+    await keelson('node', 'restore', 'node-2', '--leave-vms')
+  })
+
+  it('reports a guest that an I/O error has paused', async () => {
+    async function resize(bytes: number): Promise<void> {
+      await truncate(await fileOf('extra'), bytes)
+      await runCommand('losetup', ['--set-capacity', await deviceOf('extra')])
+    }
+    await resize(0)
+    await startInGuest(`sleep 1; ${writing('delayed')}`)
+    await reaches(WEB, /^False Paused: paused by an I\/O error/)
+    await record('io-error', await conditionOf(INSTANCE, 'Paused'))
+    await resize(DISK_BYTES)
+    // KubeVirt resumes the guest by itself.
+    await reaches(WEB, /^True/)
+    await writeAndVerify('resumed')
+  })
+
+  // Simulated agents copy no data, so this covers the records only.
+  it('backs up the running VM, and restores a disk into a VMDisk', async () => {
+    const key = join(platform.node.directory, 'backups.key')
+    await keelson('backup-target', 'create', 'nas', '--location=/simulated', `--save-key=${key}`)
+    await keelson('backup', 'create', 'monday', '--vm', (await get(WEB)).status.machine)
+    await keelson('backup', 'restore', 'monday', '--disk=root', '--to=old-root')
+    await order('VMDisk', 'restored', {
+      storage: '128Mi',
+      source: { volume: { name: 'old-root' } },
+    })
+    await reaches(`${APPS}/vmdisks/restored`, /^True/)
+    await keelson('volume', 'delete', 'old-root')
+    await reaches(WEB, /^True Running: $/)
   })
 
   it('unplugs the disk', async () => {
     await order('VMInstance', 'web', { disks: disks('root') })
+    await eventually(async () => (await get(INSTANCE)).status.volumeStatus.length).toEqual(1)
     await eventually(() => attachmentsOf('extra')).toEqual([])
+    expect(await inGuest('ls /dev/vd?')).toBe('/dev/vda')
     await reaches(WEB, /^True Running: $/)
   })
 
-  it('migrates in kubectl drain while a restart is pending', async () => {
-    const { kubectl } = platform.kubernetes
+  it('follows virtctl migrate while a restart is pending', async () => {
     await order('VMInstance', 'web', { cloudInitSeed: 'again' })
     await reaches(WEB, /pending changes take effect at the next start/)
     await record('restart-required', await conditionOf(VM, 'RestartRequired'))
-    const flags = ['--delete-emptydir-data', '--pod-selector=kubevirt.io']
-    await kubectl('uncordon', await migrates((node) => kubectl('drain', node, ...flags)))
+    await migrates('node-2', () => platform.virtctl('admin', 'migrate', NAME))
   })
 
-  it('follows virtctl migrate', async () => {
-    await migrates(() => virtctl(platform.kubernetes, 'migrate'))
+  it('migrates in kubectl drain', async () => {
+    const { kubectl } = platform.node
+    await migrates('node-1', () =>
+      kubectl('drain', 'node-2', '--ignore-daemonsets', '--delete-emptydir-data'),
+    )
+    await kubectl('uncordon', 'node-2')
   })
 
-  it('stays off after virtctl stop, until virtctl start', async () => {
-    await virtctl(platform.tenant, 'stop')
-    await reaches(WEB, /^False Stopped/)
-    await eventually(() => attachmentsOf('root')).toEqual([])
-    await eventually(async () => (await get(INSTANCE)).code).toEqual(404)
+  it('stays off after virtctl stop', async () => {
+    await stop()
     for (const path of [WEB, VM]) expect((await get(path)).spec.runStrategy).toBe('Halted')
-    await virtctl(platform.tenant, 'start')
-    await reaches(WEB, /^True Running: $/)
   })
 
-  it('keeps the disk from a second node after its pod is force-deleted', async () => {
+  it('starts with virtctl start', startOnSecondNode)
+
+  it('starts no second guest on the same node after a force-deletion', async () => {
+    const { second } = platform
+    const { uid } = (await get(INSTANCE)).metadata
+    // Without its shim, the kubelet cannot kill the pod.
+    const shim = await second.exec('sh', '-c', 'ps -o ppid= $(pidof virt-launcher-monitor)')
+    const launcher = await second.exec('pgrep', '-x', 'virt-launcher')
+    const hung = [shim.trim(), launcher.trim()]
+    await second.exec('kill', '-STOP', ...hung)
+    await forceDelete(await launcherPod())
+    await eventually(async () => {
+      const { metadata, status } = await get(INSTANCE)
+      return metadata.uid !== uid && status.phase
+    }).toEqual('Scheduled')
+    for (let sample = 0; sample < 10; sample++) {
+      await delay(3_000)
+      expect(await guestCount(second)).toBe(1)
+    }
+    await second.exec('kill', '-CONT', ...hung)
+    await reaches(WEB, /^True|stop the VM and start it again/)
+    await stop()
+    await startOnSecondNode()
+    expect(await guestCount(second)).toBe(1)
+  })
+
+  it('starts no second guest after a force-deletion during a migration', async () => {
+    const { node, second } = platform
     await reserveFailoverNode()
-    const { ask } = platform.kubernetes
-    const { host } = (await get(WEB)).status
-    const node = `/api/v1/nodes/${host}`
-    // A kubelet reports this for as long as the old guest runs.
-    const volumesInUse = (await get(node)).status.volumesAttached.map(({ name }: Json) => name)
-    await ask('PATCH', `${node}/status`, { status: { volumesInUse } })
-    await ask('PATCH', node, { spec: { unschedulable: true } })
-    await ask('DELETE', `${CORE}/pods?gracePeriodSeconds=0`)
-    await eventually(async () =>
-      JSON.stringify(await get(`${CORE}/events?fieldSelector=reason=FailedAttachVolume`)),
-    ).toMatch(`is still attached on ${host}, and VM ${NAMESPACE}/${NAME} is not migrating`)
-    expect(await attachmentsOf('root')).toEqual([host])
-    await ask('PATCH', `${node}/status`, { status: { volumesInUse: null } })
-    await leaves(host)
+    // Either of them would end the old guest.
+    await second.exec('sh', '-c', 'kill -STOP $(pgrep -x "kubelet|virt-handler")')
+    await node.kubectl('cordon', 'node-2')
+    // With this selector, the layer leaves the migration to KubeVirt.
+    await platform.virtctl('admin', 'migrate', NAME, '--addedNodeSelector=kubernetes.io/os=linux')
+    await eventually(async () => (await get(INSTANCE)).status.migrationState.targetNode).toEqual(
+      'node-1',
+    )
+    expect((await attachmentsOf('root')).sort()).toEqual(['node-1', 'node-2'])
+    expect((await get(INSTANCE)).metadata.finalizers).toContain('keelson.io/dual-attach')
+    await forceDelete(await launcherPod())
+    await reaches(WEB, /^False .*cannot attach vm-disk-root on node-1: .* still attached on node-2/)
+    expect(await attachmentsOf('root')).toEqual(['node-2'])
+    expect([await guestCount(node), await guestCount(second)]).toEqual([0, 1])
+  })
+
+  it('kills that guest when its volume has no quorum', async () => {
+    const device = await deviceOf('root')
+    const clock = createFakeClock({ now: 0 })
+    const standing = { consent: 'Refused', isUsable: true, sizeBytes: DISK_BYTES } as const
+    const fence = createKubeVirtFencer({
+      clock,
+      rng: systemRng,
+      log: createLogger({ process: 'agent', level: 'silent' }),
+      deviceOf: () => device,
+      cluster: { isHeard: () => false, standings: () => new Map([['root', standing]]) },
+    })
+    await fence()
+    await clock.advance(WATCHDOG_MS)
+    await fence()
+    await eventually(() => guestCount(platform.second)).toEqual(0)
+  })
+
+  it('fails over when its node loses quorum', async () => {
+    await runCommand(CTL, [platform.second.root, 'stop'])
+    await platform.keelson.agents.get('node-2')!.stop()
+    // The test cluster would notice only after an hour.
+    const status = { conditions: [{ type: 'Ready', status: 'Unknown' }] }
+    await platform.node.ask('PATCH', '/api/v1/nodes/node-2/status', { status })
+    await reaches(WEB, /^Unknown NodeOffline: .* has lost quorum/)
+    await runsOn('node-1')
+    expect(await inGuest('disk root')).toBe('/dev/vda')
+    await platform.keelson.agents.get('node-2')!.start()
   })
 
   it('leaves nothing after deletion', async () => {
-    for (const path of [WEB, `${APPS}/vmdisks/root`, `${APPS}/vmdisks/extra`])
-      expect((await platform.tenant.ask('DELETE', path)).status).toBe(200)
+    for (const path of [
+      WEB,
+      ...['root', 'extra', 'restored'].map((name) => `${APPS}/vmdisks/${name}`),
+    ])
+      expect((await platform.ask('DELETE', path)).status).toBe(200)
     const lists = [
       `${APPS}/vmdisks`,
       `${KUBEVIRT}/virtualmachines`,
@@ -205,5 +399,6 @@ describe.skipIf(lacksParts('KubeVirt', ...PARTS))('KubeVirt', () => {
       '/api/v1/persistentvolumes',
     ]
     for (const path of lists) await eventually(async () => (await get(path)).items).toEqual([])
+    expect(platform.keelson.cluster.virtualMachines.all().size).toBe(0)
   })
 })

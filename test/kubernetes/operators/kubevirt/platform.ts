@@ -1,84 +1,90 @@
-/** KubeVirt's control plane and Keelson on three simulated nodes, with a tenant. */
+/** Two test nodes with KubeVirt, CDI and Keelson, a tenant, and a web server with a guest image. */
+import { existsSync } from 'node:fs'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { start, temporaryDirectory } from '../../../programs/index.ts'
-import { type Driver, register, startDriver } from '../../driver.ts'
-import { eventually, NAMESPACE } from '../apps/tenant.ts'
+import { makeGuestImage } from '../../../../agent/src/vms/testing/guest-image.ts'
+import { installTools } from '../../../suites/packages.ts'
+import { startContainer } from '../../containers.ts'
 import {
-  type Account,
-  accountOf,
-  aggregationFlags,
-  create,
-  startKubeVirt,
-} from './control-plane.ts'
+  CTL,
+  joinSecondNode,
+  NODE_NAME,
+  runCommand,
+  startNode,
+  type WorkerNode,
+} from '../../node/index.ts'
+import { createTenant, NAMESPACE, type Tenant } from '../apps/tenant.ts'
+import { suppliedPart } from '../supplied-parts.ts'
+import { addCdiImages, addKubeVirtImages } from './images.ts'
+import { installKubeVirtAndCdi } from './install.ts'
+import { type Keelson, startKeelson } from './keelson.ts'
 
-const NODES = ['sim-a-01', 'sim-b-01', 'sim-c-01']
-const TYPES = 'instancetype.kubevirt.io/v1beta1'
-const TENANTS = '/apis/apps.cozystack.io/v1alpha1/namespaces/tenant-root/tenants'
+const WEB_SERVER = '10.244.0.1:8080'
+/** The guest of the libvirt tests, as qcow2. */
+export const IMAGE_URL = `http://${WEB_SERVER}/guest.qcow2`
 
-/** The running platform. */
-export interface Platform extends Pick<Driver, 'keelson' | 'kubernetes'>, AsyncDisposable {
-  readonly tenant: Account
+/** The running platform. `ask` calls the API server as the tenant. */
+export interface Platform extends Tenant, AsyncDisposable {
+  readonly second: WorkerNode
+  readonly keelson: Keelson
+  /** Runs virtctl in the tenant's namespace. */
+  virtctl(user: 'admin' | 'tenant', ...args: readonly string[]): Promise<string>
 }
 
-/** Starts it. */
+/** Starts it, or what is missing of it on a kept node. */
 export async function startPlatform(): Promise<Platform> {
+  installTools(['test/machines'])
   await using starting = new AsyncDisposableStack()
-  const { path } = starting.use(await temporaryDirectory())
-  const driver = starting.use(await startDriver(await aggregationFlags(path)))
-  const { containers, keelson, kubernetes } = driver
-  for (const unused of ['provisioner', 'resizer', 'snapshotter', 'snapshot-controller'])
-    await containers.get(unused)!.stop()
-  const agents = start('keelson-sim-agent', [
-    'run',
-    `--data=${join(path, 'nodes')}`,
-    `--server=127.0.0.1:${keelson.port}`,
-    `--join-token-file=${join(keelson.directory, 'token')}`,
-    `--count=${NODES.length}`,
-    '--ephemeral',
+  const node = starting.use(await startNode())
+  const second = starting.use(await joinSecondNode(node))
+  const nodes = new Map([
+    [NODE_NAME, node],
+    ['node-2', second],
   ])
-  starting.defer(() => agents.stop())
-  for (const name of NODES) {
-    await register(kubernetes, name)
-    const pool = ['pool', 'create', 'fast', `--node=${name}`, '--kind=FILE_THIN', '--path=/pool']
-    await eventually(async () => (await keelson.keelson(...pool)).code).toEqual(0)
+  for (const one of nodes.values()) {
+    await addKubeVirtImages(one)
+    await addCdiImages(one)
   }
-  await create(kubernetes, TENANTS, {
-    apiVersion: 'apps.cozystack.io/v1alpha1',
-    kind: 'Tenant',
-    metadata: { name: 'apps' },
-  })
-  starting.use(await startKubeVirt(kubernetes))
-  const ubuntu = {
-    devices: { preferredDiskBus: 'virtio' },
-    requirements: { memory: { guest: '2Gi' } },
-  }
-  for (const [kind, name, spec] of [
-    [
-      'VirtualMachineClusterInstancetype',
-      'u1.nano',
-      { cpu: { guest: 1 }, memory: { guest: '512Mi' } },
-    ],
-    [
-      'VirtualMachineClusterInstancetype',
-      'u1.small',
-      { cpu: { guest: 1 }, memory: { guest: '2Gi' } },
-    ],
-    ['VirtualMachineClusterPreference', 'ubuntu', ubuntu],
-  ] as const)
-    await create(kubernetes, `/apis/${TYPES}/${kind.toLowerCase()}s`, {
-      apiVersion: TYPES,
-      kind,
-      metadata: { name },
-      spec,
+  await installKubeVirtAndCdi(node)
+
+  const site = join(node.root, 'var/www')
+  if (!existsSync(join(site, 'guest.qcow2'))) {
+    await mkdir(site, { recursive: true })
+    await runCommand('qemu-img', ['convert', '-Oqcow2', makeGuestImage(site), 'guest.qcow2'], {
+      cwd: site,
     })
-  await kubernetes.kubectl(
-    'wait',
-    '--for=condition=Ready',
-    'tenant/apps',
-    '--namespace=tenant-root',
-    '--timeout=5m',
-  )
-  const tenant = await accountOf(kubernetes, NAMESPACE, NAMESPACE)
+  }
+  const args = [node.root, 'net', 'busybox', 'httpd', '-f', '-p', WEB_SERVER, '-h', site]
+  starting.defer(startContainer({ program: CTL, args, environment: {}, log: '/dev/null' }).stop)
+
+  const keelson = starting.use(await startKeelson(node, nodes))
+  const tenant = await createTenant(node)
+  const kubeconfigs = {
+    admin: join(node.root, 'etc/kubernetes/kubeconfig.yaml'),
+    tenant: await tenantKubeconfig(tenant),
+  }
   const resources = starting.move()
-  return { keelson, kubernetes, tenant, [Symbol.asyncDispose]: () => resources.disposeAsync() }
+  return {
+    ...tenant,
+    keelson,
+    second,
+    virtctl: (user, ...args) =>
+      node.run(suppliedPart('kubevirt/usr/bin/virtctl'), [
+        ...args,
+        `--kubeconfig=${kubeconfigs[user]}`,
+        `--namespace=${NAMESPACE}`,
+      ]),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
+  }
+}
+
+/** Writes a kubeconfig that works in the node's network, and returns its path. */
+async function tenantKubeconfig({ node }: Tenant): Promise<string> {
+  const config = JSON.parse(await readFile(node.kubeconfig, 'utf8'))
+  const token = await node.kubectl('create', 'token', NAMESPACE, '-n', NAMESPACE, '--duration=6h')
+  config.users[0].user.token = token.trim()
+  config.clusters[0].cluster.server = 'https://127.0.0.1:6443'
+  const path = join(node.directory, 'tenant.kubeconfig')
+  await writeFile(path, JSON.stringify(config), { mode: 0o600 })
+  return path
 }

@@ -1,0 +1,2 @@
+phase: Succeeded
+progress: 100.0%
