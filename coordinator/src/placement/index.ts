@@ -20,7 +20,13 @@ export {
   type VmToPlace,
 } from './place.ts'
 export * from './policy/index.ts'
-export { brokenRules, checkRules, rescheduleVm, rescheduleVmOn } from './reschedule.ts'
+export {
+  brokenRules,
+  checkRules,
+  rescheduleFailedVm,
+  rescheduleVm,
+  rescheduleVmOn,
+} from './reschedule.ts'
 export {
   type AffinitySubject,
   affinitySubjectId,

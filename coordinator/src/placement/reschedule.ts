@@ -30,6 +30,36 @@ export function rescheduleVm(
 }
 
 /**
+ * Places the VM of a failed node. If no placement would also survive the next failure, the VM does
+ * without a failover node, and may use the reserve that it shares with other failure domains.
+ */
+export function rescheduleFailedVm(
+  state: StateView,
+  subject: PlacementSubject,
+  demand: VirtualMachineDemand,
+  options: PlaceOptions,
+): VmPlacement {
+  const guaranteed = rescheduleVm(state, subject, demand, options)
+  if (guaranteed.node !== '') return guaranteed
+  const view = fleetView(state)
+  const own = view.fleet.vms.get(subject.name)
+  const compiled = compileVm(view, subject, demand, [])
+  if (!own || compiled.contradictions.length > 0 || compiled.request.standby === 'None')
+    return guaranteed
+  const fleet = view.fleet.clone()
+  const { lossDomains } = fleet
+  const sharing = fleet.vms.byName(
+    ({ node, standby }) =>
+      standby >= 0 && standby === own.standby && lossDomains[node] !== lossDomains[own.node],
+  )
+  for (const other of sharing) fleet.putVm({ ...other, standby: -1 })
+  withoutVm(fleet, subject.name)
+  const vm: CompiledVm = { ...compiled, request: { ...compiled.request, standby: 'None' } }
+  const choice = createChooser(fleet, vm.policy.weights).choose(vm.request)
+  return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
+}
+
+/**
  * Places a VM that has a place already on one node, with its standby wherever its rules let it be:
  * where it is, if that is one of those. Raises what `compileVm` raises.
  */

@@ -69,7 +69,8 @@ function whyNotReplicated(state: StateView, { status }: VirtualMachine): string 
 
 function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
   try {
-    return placeExistingVm(state, vm, { excludedNodes: [vm.status.node] }, false).node !== ''
+    const limits = { excludedNodes: [vm.status.node], isFailover: true }
+    return placeExistingVm(state, vm, limits, false).node !== ''
   } catch (error) {
     // The scheduler rejects contradictory rules, such as excluding the only allowed node.
     if (error instanceof KeelsonError) return false

@@ -226,7 +226,7 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
   }
   if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined)
     return draft.put('virtualMachine', name, withoutPlacement(state, vm, stamp.now))
-  const placement = placeExistingVm(state, vm, { excludedNodes: [lost] }, false)
+  const placement = placeExistingVm(state, vm, { excludedNodes: [lost], isFailover: true }, false)
   const place = placement.node === '' ? NO_PLACEMENT : placement
   draft.put('virtualMachine', name, withPlacement(state, vm, place, stamp.now))
   if (placement.node === '')

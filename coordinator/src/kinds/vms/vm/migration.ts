@@ -133,7 +133,13 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
     )
   if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
   const unfit = isRun && !obstacle ? incompatibleMigrationTargets(state, vm) : NONE
-  const placement = placeElsewhere(state, vm, { allowRestart, dryRun, toNode, unfit })
+  const placement = placeElsewhere(state, vm, {
+    allowRestart,
+    dryRun,
+    isFailover: isEnded,
+    toNode,
+    unfit,
+  })
   if (placement.node === '') throw notPlaceable(placement.report)
   const way = `from ${node} to ${placement.node}`
   if (!isRun) {
@@ -225,9 +231,11 @@ function placeElsewhere(
   {
     allowRestart,
     dryRun,
+    isFailover = false,
     toNode,
     unfit,
   }: Required<Pick<Asked, 'allowRestart' | 'dryRun' | 'toNode'>> & {
+    readonly isFailover?: boolean
     /** Nodes that cannot accept the live migration, with the reason. */
     readonly unfit: ReadonlyMap<string, string>
   },
@@ -235,7 +243,7 @@ function placeElsewhere(
   const { node } = vm.status
   const place = (excluded: Iterable<string>) => {
     const excludedNodes = [...(node === '' ? [] : [node]), ...excluded]
-    const limits = { excludedNodes, ...(toNode !== '' && { nodes: [toNode] }) }
+    const limits = { excludedNodes, isFailover, ...(toNode !== '' && { nodes: [toNode] }) }
     return placeExistingVm(state, vm, limits, dryRun)
   }
   const live = place(unfit.keys())

@@ -16,6 +16,7 @@ import {
   isCovered,
   networkReservations,
   placeVm,
+  rescheduleFailedVm,
   rescheduleVm,
   rescheduleVmOn,
   type VmPlacement,
@@ -112,7 +113,12 @@ function asPlanned(demand: VirtualMachineDemand, plan: VmPlan): VirtualMachineDe
 export function placeExistingVm(
   state: StateView,
   vm: VirtualMachine,
-  limits: { readonly nodes?: readonly string[]; readonly excludedNodes?: readonly string[] },
+  limits: {
+    readonly nodes?: readonly string[]
+    readonly excludedNodes?: readonly string[]
+    /** Its node has failed, so an N+1 guarantee must not keep it from restarting. */
+    readonly isFailover?: boolean
+  },
   explain: boolean,
 ): VmPlacement {
   const { meta, spec, status } = vm
@@ -134,13 +140,14 @@ export function placeExistingVm(
   }
   // The failover node may be elsewhere, so the single node is not made a placement rule of the VM.
   if (only !== undefined) return rescheduleVmOn(state, meta, demand, only, { explain })
+  const reschedule = limits.isFailover ? rescheduleFailedVm : rescheduleVm
   return avoidFullNodes(
     demand,
     (node) =>
       seedFitsOnNode(state, node, meta.name, spec) &&
       !whyAgentTooOld(state, spec, demand.tenant, node) &&
       !whyQemuTooOld(state, vm, node),
-    (narrowed) => rescheduleVm(state, meta, narrowed, { explain }),
+    (narrowed) => reschedule(state, meta, narrowed, { explain }),
   )
 }
 
