@@ -1,5 +1,5 @@
 /**
- * A tenant's VM on real KubeVirt and CDI, with an emulated guest on two test nodes. Each test builds
+ * A tenant's VM on real KubeVirt and CDI, with a guest on two test nodes. Each test builds
  * on the one before. `--update` rewrites the recordings that the fake KubeVirt follows.
  */
 import { truncate, writeFile } from 'node:fs/promises'

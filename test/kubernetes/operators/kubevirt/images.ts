@@ -42,7 +42,7 @@ const BASE: ImageSpec = {
     rmdir var/run
     ln -s ../run var/run
     for user in qemu libvirt-qemu; do
-      echo $user:x:107:107::/home/qemu:/bin/sh >>etc/passwd
+      echo $user:x:107:107::/nonexistent:/bin/sh >>etc/passwd
       echo $user:x:107: >>etc/group
     done
     echo root:x:0: >>etc/group

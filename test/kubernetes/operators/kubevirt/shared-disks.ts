@@ -1,5 +1,5 @@
 /**
- * The data of simulated DRBD volumes. The test nodes share a kernel, so a volume is one loop device,
+ * The data of simulated DRBD volumes. The nodes share a kernel, so a volume is one loop device,
  * which a node's CSI plugin finds while the coordinator has the volume attached there.
  */
 import { execFileSync } from 'node:child_process'
