@@ -273,6 +273,12 @@ values:
   # A cluster stays on the etcd that has its data, even if the Tenant changes.
   dataStore: >-
     ${live.?currentControlPlane.?spec.?dataStoreName.or(platform.?tenant.?etcd).orValue("")}
+  # Kamaji's default schema is the same for cluster kubernetes-b of tenant a and cluster b of its
+  # child a-kubernetes. An existing control plane keeps the one that has its data.
+  hasOwnSchema: >-
+    ${"currentControlPlane" in live
+    ? live.currentControlPlane.spec.?dataStoreSchema.orValue("") == tenant + "." + name
+    : name.contains("-kubernetes-")}
   isProxied: ${ingress != "" && host != ""}
   kubeconfig: { secretRef: { name: "${name}-admin-kubeconfig", key: super-admin.svc } }
   # Each group's templates; their names change with them, as nobody may change a template.
@@ -876,9 +882,7 @@ objects:
         version: ${release}
         replicas: ${spec.controlPlane.replicas}
         dataStoreName: ${dataStore}
-        # Kamaji's default is the same for cluster kubernetes-b of tenant a and cluster b of its
-        # child a-kubernetes.
-        $if name.contains("-kubernetes-"):
+        $if hasOwnSchema:
           dataStoreSchema: ${tenant}.${name}
           dataStoreUsername: ${tenant}.${name}
         kubelet: { cgroupfs: systemd, preferredAddressTypes: [InternalIP, ExternalIP] }

@@ -123,11 +123,15 @@ it.each([{}, { etcd: 'tenant-shop' }])('stays on its etcd when the tenant has %o
   expect(objects.get('controlPlane')?.spec).toMatchObject({ dataStoreName: 'tenant-root' })
 })
 
-it("does not share its keys in etcd with a child tenant's cluster", () => {
-  const { objects } = app.render({ ...INSTANCE, name: 'kubernetes-a' })
-  expect(objects.get('controlPlane')?.spec).toMatchObject({
-    dataStoreSchema: 'tenant-shop.kubernetes-kubernetes-a',
-  })
+it('gives an ambiguous name its own keys in etcd, unless the cluster already has others', () => {
+  const after = (currentControlPlane?: object): object | undefined =>
+    app
+      .render({ ...INSTANCE, name: 'kubernetes-a', live: { currentControlPlane } })
+      .objects.get('controlPlane')
+  const created = after()
+  expect(created).toHaveProperty('spec.dataStoreSchema', 'tenant-shop.kubernetes-kubernetes-a')
+  expect(after(created)).toEqual(created)
+  expect(after({ spec: {} })).not.toHaveProperty('spec.dataStoreSchema')
 })
 
 it.each([
