@@ -1051,8 +1051,8 @@ objects:
                     ${key}: ${value}
                   resources: '${sizing({}, part == "volumes" ? "t1.nano" : "t1.micro")}'
             volumes:
-              # Kamaji makes it.
-              - { name: kubeconfig, secret: { secretName: "${name}-admin-kubeconfig" } }
+              # The pods wait for Kamaji's Secret, or their mount errors would hide why it is late.
+              - { name: kubeconfig, secret: { secretName: "${live.kubeconfig.metadata.name}" } }
               - { name: config, configMap: { name: "${name}-cloud-config" } }
               - { name: socket, emptyDir: {} }
 
@@ -1125,7 +1125,8 @@ objects:
                   timeoutSeconds: 15
                 resources: ${sizing({}, "t1.nano")}
                 volumeMounts: [{ name: kubeconfig, mountPath: /etc/cluster, readOnly: true }]
-            volumes: [{ name: kubeconfig, secret: { secretName: "${name}-admin-kubeconfig" } }]
+            volumes:
+              - { name: kubeconfig, secret: { secretName: "${live.kubeconfig.metadata.name}" } }
 
   $for chart, its in charts:
     repository-${chart}:

@@ -41,6 +41,7 @@ const PLATFORMS = [
 /** What others would have made already, by the names of the apps' files. */
 const LIVE = {
   earlierGrants: {},
+  kubeconfig: { metadata: { name: 'kubernetes-a-admin-kubeconfig' } },
   operatorCa: { data: { 'ca.crt': 'Q0E=' } },
   certificate: { data: { 'ca.crt': 'Q0E=' } },
   service: { status: { loadBalancer: { ingress: [{ ip: '192.0.2.9' }] } } },

@@ -26,7 +26,7 @@ const AVAILABLE = withStatus({
 const RUNNING = {
   controlPlane: controlPlane('v1.35.6'),
   cluster: withStatus({ phase: 'Provisioned' }),
-  kubeconfig: {},
+  kubeconfig: { metadata: { name: 'kubernetes-a-admin-kubeconfig' } },
   cloud: AVAILABLE,
   autoscaler: AVAILABLE,
   volumes: AVAILABLE,
@@ -84,6 +84,11 @@ it.each<[string, Instance['live'], Instance['spec']?]>([
     isReady: false,
     progress: expect.stringContaining(cause),
   })
+})
+
+it('starts no pod before Kamaji has issued the kubeconfig', () => {
+  const { waiting } = render({ kubeconfig: undefined })
+  expect([...waiting.keys()].sort()).toEqual(['autoscaler', 'cloud', 'csi-check', 'volumes'])
 })
 
 it('waits for vmagent in a cluster with monitoring agents', () => {
