@@ -763,10 +763,10 @@ values:
   hasWorkers: ${spec.nodeGroups.exists(group, spec.nodeGroups[group].maxReplicas > 0)}
   nodes:
     $for group, own in spec.nodeGroups:
-      $for deployment in [live[?("nodes-" + group)].orValue({})]:
+      $for deployment in [live[?("group-" + group)].orValue({})]:
         ${group}:
           ready: ${deployment.?status.?readyReplicas.orValue(0)}
-          replicas: ${live[?("scale-" + group)].?spec.?replicas.orValue(0)}
+          replicas: ${deployment.?spec.?replicas.orValue(0)}
           isUpdated: >-
             ${deployment.?status.?observedGeneration.orValue(0)
             == deployment.?metadata.?generation.orValue(1)
@@ -774,7 +774,8 @@ values:
             == deployment.?status.?replicas.orValue(0)}
   # Workloads in the cluster's kube-system, whose health Cluster API does not report.
   checks:
-    $if hasWorkers:
+    # Without nodes, a DaemonSet counts as rolled out, and the check would stay ready for a minute.
+    $if nodes.exists(group, nodes[group].ready > 0):
       csi-check: { title: the CSI node plugin, workload: daemonset/kubevirt-csi }
       $if monitoring != "":
         vmagent-check: { title: vmagent, workload: deployment/vmagent }
@@ -826,7 +827,7 @@ reads:
     kind: KubevirtMachine
     metadata: { labels: { cluster.x-k8s.io/cluster-name: "${name}" } }
   $for group, own in spec.nodeGroups:
-    scale-${group}:
+    group-${group}:
       apiVersion: cluster.x-k8s.io/v1beta1
       kind: MachineDeployment
       metadata: { name: "${groups[group].id}" }

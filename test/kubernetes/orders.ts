@@ -41,6 +41,7 @@ const PLATFORMS = [
 /** What others would have made already, by the names of the apps' files. */
 const LIVE = {
   earlierGrants: {},
+  'group-md0': { status: { readyReplicas: 1 } },
   kubeconfig: { metadata: { name: 'kubernetes-a-admin-kubeconfig' } },
   operatorCa: { data: { 'ca.crt': 'Q0E=' } },
   certificate: { data: { 'ca.crt': 'Q0E=' } },

@@ -33,7 +33,7 @@ const RUNNING = {
   'csi-check': AVAILABLE,
   guestSet: withStatus({ conditions: [{ type: 'ResourcesApplied', status: 'True' }] }),
   'type-md0': { spec: { cpu: { guest: 1 }, memory: { guest: '4Gi' } } },
-  'nodes-md0': nodes(1),
+  'group-md0': nodes(1),
   'chart-cilium': release('True'),
   'chart-metrics-server': release('True'),
   'chart-snapshot-controller': release('True'),
@@ -69,10 +69,10 @@ it.each<[string, Instance['live'], Instance['spec']?]>([
   ['kubernetes-a has no address', { controlPlane: failing('TenantControlPlaneAddressReady') }],
   [
     'no node is ready; VM worker: denied by a webhook',
-    { 'nodes-md0': nodes(0), machines: { items: [failing('VMProvisioned')] } },
+    { 'group-md0': nodes(0), machines: { items: [failing('VMProvisioned')] } },
   ],
   ['1 of at least 2 nodes of group md0', {}, { nodeGroups: { md0: { minReplicas: 2 } } }],
-  ['node group md0 is being updated', { 'nodes-md0': nodes(1, 0) }],
+  ['node group md0 is being updated', { 'group-md0': nodes(1, 0) }],
   ['instance type "u1.medium" of node group md0 does not exist', { 'type-md0': undefined }],
   ['being upgraded to 1.34.9', { controlPlane: controlPlane('v1.33.13') }],
   ['load balancer controller (Deployment kubernetes-a-cloud)', { cloud: withStatus({}) }],
@@ -89,6 +89,12 @@ it.each<[string, Instance['live'], Instance['spec']?]>([
 it('starts no pod before Kamaji has issued the kubeconfig', () => {
   const { waiting } = render({ kubeconfig: undefined })
   expect([...waiting.keys()].sort()).toEqual(['autoscaler', 'cloud', 'csi-check', 'volumes'])
+})
+
+it('checks the CSI node plugin only once a node is ready', () => {
+  const isChecked = (ready: number): boolean =>
+    render({ 'group-md0': nodes(ready) }).objects.has('csi-check')
+  expect([0, 1].map(isChecked)).toEqual([false, true])
 })
 
 it('waits for vmagent in a cluster with monitoring agents', () => {
@@ -144,6 +150,6 @@ it.each([
   [2, [{ spec: { replicas: 2 } }]],
   [3, []],
 ])('keeps a group of three nodes within a maximum of %i', (maxReplicas, patches) => {
-  const live = { 'scale-md0': { spec: { replicas: 3 } } }
+  const live = { 'group-md0': { spec: { replicas: 3 } } }
   expect(render(live, { nodeGroups: { md0: { maxReplicas } } }).patches).toMatchObject(patches)
 })
