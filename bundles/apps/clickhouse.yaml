@@ -200,7 +200,10 @@ objects:
         serviceTemplates:
           - name: svc-template
             generateName: chendpoint-{chi}
-            spec: { ports: [{ name: http, port: 8123 }, { name: tcp, port: 9000 }] }
+            spec:
+              # Without a type, the operator recreates the Service on every change.
+              type: ClusterIP
+              ports: [{ name: http, port: 8123 }, { name: tcp, port: 9000 }]
         volumeClaimTemplates:
           - name: data-volume-template
             # A shard that goes has what no other has.
@@ -382,6 +385,10 @@ progress: >-
 warnings:
   - $if live.?installation.?status.?status.orValue("") == "Aborted": >-
       the operator has aborted the change: ${live.installation.status.?error.orValue("see its log")}
+
+# The operator leaves the claims of logs if their StatefulSets are deleted first.
+cleanup:
+  - { apiVersion: v1, kind: PersistentVolumeClaim, labels: "${labels}" }
 
 monitoring:
   job: ${tenant}/${name}

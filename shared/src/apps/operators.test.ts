@@ -1,13 +1,17 @@
 /** The built-in apps against the behavior of their operators, and across an upgrade. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { APP_KIND, APP_NAME, type Instance, loadApp, type Rendered } from './index.ts'
+import { APP_KIND, APP_NAME, type App, type Instance, loadApp, type Rendered } from './index.ts'
 
 type Fields = Instance['spec']
 
-function renderer(file: string): (spec: Fields, live?: Fields) => Rendered {
+function load(file: string): App {
   const url = new URL(`../../../bundles/apps/${file}.yaml`, import.meta.url)
-  const app = loadApp(readFileSync(url, 'utf8'), file)
+  return loadApp(readFileSync(url, 'utf8'), file)
+}
+
+function renderer(file: string): (spec: Fields, live?: Fields) => Rendered {
+  const app = load(file)
   const instance = { name: 'a', namespace: 'tenant-shop', passwords: { '-sum': 'salt' } }
   return (spec, live = {}) => app.render({ ...instance, spec, live })
 }
@@ -326,6 +330,18 @@ it('says why ClickHouse is not ready although its servers are', () => {
   expect(renderer('clickhouse')(spec, live).progress).toBe(
     '1 of 1 servers are ready, but the operator has not finished the change',
   )
+})
+
+it("states the type of ClickHouse's Service, which then keeps its address", () => {
+  expect(applied(renderer('clickhouse')({})).installation).toMatchObject({
+    spec: { templates: { serviceTemplates: [{ spec: { type: 'ClusterIP' } }] } },
+  })
+})
+
+it("deletes the claims that ClickHouse's operator leaves", () => {
+  expect(load('clickhouse').cleanup({ name: 'a', namespace: 'tenant-shop' })).toMatchObject([
+    { kind: 'PersistentVolumeClaim', labels: { [APP_KIND]: 'ClickHouse', [APP_NAME]: 'a' } },
+  ])
 })
 
 it('owns the claims of current and removed ClickHouse Keepers', () => {
