@@ -3,7 +3,7 @@ kind: Etcd
 plural: etcds
 prefix: ""
 description: An etcd cluster for the control planes of the tenant's Kubernetes clusters.
-testStatus: Simulated
+testStatus: Tested
 
 spec:
   version:

@@ -3,7 +3,7 @@ kind: Kafka
 plural: kafkas
 prefix: kafka-
 description: A Kafka cluster with managed topics.
-testStatus: Untested
+testStatus: Tested
 
 spec:
   external: { is: external }

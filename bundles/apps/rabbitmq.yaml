@@ -3,7 +3,7 @@ kind: RabbitMQ
 plural: rabbitmqs
 prefix: rabbitmq-
 description: A RabbitMQ cluster with managed users and virtual hosts.
-testStatus: Simulated
+testStatus: Tested
 
 spec:
   replicas:

@@ -105,6 +105,8 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['iptables', 'iptables', PODS],
   ['mmdebstrap', 'mmdebstrap', [...PODS, 'test/lab/containers', 'test/lab/uml']],
   ['openssl', 'openssl', [...PODS, 'test/lab/scenarios/talos-etcd']],
+  ['amqp-get', 'amqp-tools', ['test/kubernetes/operators']],
+  ['kcat', 'kcat', ['test/kubernetes/operators']],
   ['mariadb', 'mariadb-client-core', ['test/kubernetes/operators']],
   ['psql', 'postgresql-client', ['test/kubernetes/operators']],
   ['redis-cli', 'redis-tools', ['test/kubernetes/operators']],

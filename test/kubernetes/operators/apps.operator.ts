@@ -3,12 +3,16 @@ import { afterAll, beforeAll, describe } from 'vitest'
 import { installTools } from '../../suites/packages.ts'
 import { installKeelson, startNode, type TestNode } from '../node/index.ts'
 import { httpCacheTests, tcpBalancerTests } from './apps/balancers.ts'
+import { clickHouseTests } from './apps/clickhouse.ts'
+import { etcdTests } from './apps/etcd.ts'
 import { ferretDbTests } from './apps/ferretdb.ts'
+import { kafkaTests } from './apps/kafka.ts'
 import { kamajiTests } from './apps/kamaji.ts'
 import { mariaDbBackupTests, mariaDbTests } from './apps/mariadb.ts'
 import { installMonitoringKinds } from './apps/metrics.ts'
 import { natsTests } from './apps/nats.ts'
 import { postgresBackupTests, postgresTests } from './apps/postgres.ts'
+import { rabbitMqTests } from './apps/rabbitmq.ts'
 import { redisTests } from './apps/redis.ts'
 import { seaweedFsTests } from './apps/seaweedfs.ts'
 import { serverTests } from './apps/servers.ts'
@@ -56,6 +60,10 @@ describe.concurrent.each([
   ['MariaDB', mariaDbTests],
   ['MySQL backups', mariaDbBackupTests],
   ['Redis', redisTests],
+  ['RabbitMQ', rabbitMqTests],
+  ['Kafka', kafkaTests],
+  ['ClickHouse', clickHouseTests],
+  ['Etcd', etcdTests],
   ['VPN', vpnTests],
   ['Kamaji', kamajiTests],
   ['servers without their operators', serverTests],
