@@ -29,9 +29,40 @@ rules:
   - rule: self.locking == oldSelf.locking && self.storagePool == oldSelf.storagePool
     message: locking and storagePool are immutable; create a new bucket and copy the data
 
+reads:
+  currentClaim:
+    apiVersion: objectstorage.k8s.io/v1alpha1
+    kind: BucketClaim
+    metadata: { name: "${name}" }
+  currentAccesses:
+    apiVersion: objectstorage.k8s.io/v1alpha1
+    kind: BucketAccess
+    metadata: { labels: "${labels}" }
+  labeledSecrets: { apiVersion: v1, kind: Secret, metadata: { labels: "${labels}" } }
+
 values:
-  store: ${platform.?tenant.?seaweedfs.orValue("")}
+  classParts: ${live.?currentClaim.?spec.?bucketClassName.orValue("").split(".")}
+  # A bucket stays in its SeaweedFS when another one starts to serve the tenant.
+  store: >-
+    ${live.?currentClaim.?status.?bucketName.orValue("") != ""
+    ? classParts[classParts.size() - 1] : platform.?tenant.?seaweedfs.orValue("")}
   secrets: ${spec.users.map(user, name + "-" + kebab(user))}
+  accesses: ${live.?currentAccesses.?items.orValue([])}
+  existing: ${accesses.map(access, access.metadata.name)}
+  granted:
+    $for access in accesses:
+      $if access.?status.?accessGranted.orValue(false):
+        ${access.metadata.name}: ${access.spec.bucketAccessClassName}
+  # COSI ignores changes to a granted access, so it is deleted and created again.
+  outdated:
+    - $for user, settings in spec.users:
+        - $for access in [name + "-" + kebab(user)]:
+            - $if access in granted && granted[access].startsWith("readonly.") != settings.readonly:
+                - ${access}
+  # Users are added one at a time, because SeaweedFS can lose one of two simultaneous grants.
+  missing: ${secrets.filter(access, !(access in existing))}
+  next: "${missing.size() > 0 && granted.size() == existing.size() ? [missing[0]] : []}"
+  wanted: ${existing.filter(access, !(access in outdated)) + next}
 
 objects:
   claim:
@@ -45,15 +76,16 @@ objects:
       protocols: [s3]
 
   $for user, settings in spec.users:
-    user-${user}:
-      apiVersion: objectstorage.k8s.io/v1alpha1
-      kind: BucketAccess
-      metadata: { name: "${name}-${kebab(user)}" }
-      spec:
-        bucketClaimName: ${name}
-        bucketAccessClassName: '${settings.readonly ? "readonly." : ""}${store}'
-        credentialsSecretName: ${name}-${kebab(user)}
-        protocol: s3
+    $if (name + "-" + kebab(user)) in wanted:
+      user-${user}:
+        apiVersion: objectstorage.k8s.io/v1alpha1
+        kind: BucketAccess
+        metadata: { name: "${name}-${kebab(user)}" }
+        spec:
+          bucketClaimName: ${name}
+          bucketAccessClassName: '${settings.readonly ? "readonly." : ""}${store}'
+          credentialsSecretName: ${name}-${kebab(user)}
+          protocol: s3
 
   # SeaweedFS writes the keys of users here, and may see no other Secret.
   $if store != "":
@@ -66,7 +98,8 @@ objects:
         - apiGroups: [""]
           resources: [secrets]
           # Without any name, a Role is about all of them.
-          resourceNames: ${secrets + [name]}
+          # The Secret of a removed user is listed until the driver has deleted it.
+          resourceNames: ${secrets + [name] + existing.filter(access, !(access in secrets))}
           verbs: [get, update, patch, delete]
     keysGrant:
       apiVersion: rbac.authorization.k8s.io/v1
@@ -75,13 +108,34 @@ objects:
       roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "${name}-keys" }
       subjects: [{ kind: ServiceAccount, name: seaweedfs-buckets, namespace: "${store}" }]
 
+# The driver creates the Secrets without an owner or labels.
+patches:
+  - $for access, class in granted:
+      - $if !live.labeledSecrets.items.exists(secret, secret.metadata.name == access):
+          apiVersion: v1
+          kind: Secret
+          metadata: { name: "${access}", labels: "${labels}" }
+
+# COSI cannot release accesses and Secrets without their claim. The SeaweedFS app revokes the keys.
+cleanup:
+  - apiVersion: objectstorage.k8s.io/v1alpha1
+    kind: BucketAccess
+    labels: ${labels}
+    finalizers: [cosi.objectstorage.k8s.io/bucketaccess-protection]
+  - apiVersion: v1
+    kind: Secret
+    labels: ${labels}
+    finalizers: [cosi.objectstorage.k8s.io/secret-protection]
+  - { apiVersion: objectstorage.k8s.io/v1alpha1, kind: BucketClaim, labels: "${labels}" }
+
 ready: >-
   live.claim.status.bucketReady &&
   spec.users.all(user, live["user-" + user].status.accessGranted)
 progress: >-
-  ${store == "" ? "no SeaweedFS serves this tenant"
-  : live.?claim.?status.?bucketReady.orValue(false) ? "the bucket is there"
-  : "the bucket is being made"}
+  ${store == "" ? "no SeaweedFS serves this tenant: set seaweedfs: true in its Tenant or an ancestor"
+  : !live.?claim.?status.?bucketReady.orValue(false) ? "creating the bucket"
+  : string(secrets.filter(access, access in granted && access in wanted).size())
+  + " of " + string(secrets.size()) + " users have keys"}
 
 show:
   secrets: ${secrets}

@@ -12,7 +12,13 @@ spec:
   whitelist:
     description: Allowed client networks, such as 192.0.2.0/24; empty allows all.
     maxItems: 200
-    items: { type: string, maxLength: 49, pattern: "^[0-9A-Fa-f.:/]+$" }
+    items:
+      type: string
+      maxLength: 49
+      pattern: "^[0-9A-Fa-f.:/]+$"
+      # nginx would refuse the whole configuration, and keep admitting every client.
+      x-kubernetes-validations:
+        - { rule: isIP(self) || isCIDR(self), message: must be an IP address or a CIDR }
   externalIPs:
     description: External IPs to listen on, from those that the platform allows.
     maxItems: 16
@@ -32,6 +38,8 @@ rules:
     message: Cloudflare does not speak the PROXY protocol
 
 values:
+  isEnabled: ${platform.?tenant.?ingress.orValue("") == tenant}
+  trustsCloudflare: ${spec.cloudflareProxy || spec.clouflareProxy}
   # Who may name any address can take the traffic that is meant for it.
   addresses: >-
     ${spec.externalIPs.filter(one, one in platform.?externalIPs.orValue([]))}
@@ -53,7 +61,22 @@ objects:
       upstream-keepalive-requests: "100000"
       $if spec.whitelist.size() > 0:
         whitelist-source-range: ${spec.whitelist.join(",")}
-      $if spec.cloudflareProxy || spec.clouflareProxy:
+      # HTTPS reaches nginx from the controller's TLS passthrough proxy on 127.0.0.1, which sends
+      # the peer's address in a PROXY header.
+      $if !trustsCloudflare && !spec.proxyProtocol:
+        http-snippet: |
+          set_real_ip_from 127.0.0.1;
+          real_ip_header proxy_protocol;
+      $if trustsCloudflare:
+        http-snippet: |
+          geo $proxy_protocol_addr $is_cloudflare {
+          ${lines(cloudflare.map(part, part.join(" 1; ") + " 1;"))}
+          }
+          map $is_cloudflare $tls_client { 1 $http_cf_connecting_ip; default $proxy_protocol_addr; }
+        location-snippet: |
+          more_set_input_headers "X-TLS-Client: $tls_client";
+          set_real_ip_from 127.0.0.1;
+          real_ip_header X-TLS-Client;
         use-forwarded-headers: "true"
         forwarded-for-header: CF-Connecting-IP
         proxy-real-ip-cidr: ${cloudflare.map(part, part.join(",")).join(",")}
@@ -83,7 +106,7 @@ objects:
     subjects: [{ kind: ServiceAccount, name: "${name}-controller", namespace: "${tenant}" }]
 
   # Apps find it by the namespace of the ingress that serves them.
-  $if platform.?tenant.?ingress.orValue("") == tenant:
+  $if isEnabled:
     class:
       apiVersion: networking.k8s.io/v1
       kind: IngressClass
@@ -202,6 +225,14 @@ objects:
 ready: live.controller.status.readyReplicas == spec.replicas
 progress: >-
   ${live.?controller.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+
+warnings:
+  - $if !isEnabled:
+      - "the controller cannot start until the Tenant has ingress: true"
+  - $for address in spec.externalIPs.filter(one, !(one in addresses)):
+      - externalIPs has ${address}, which the platform's setting externalIPs does not allow
+  - $if addresses.size() > 0 && spec.whitelist.size() > 0 && !spec.proxyProtocol:
+      - with externalIPs, whitelist may see a node's address instead of the client's
 
 monitoring:
   job: ${tenant}/${name}

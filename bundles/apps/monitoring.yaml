@@ -37,12 +37,15 @@ spec:
           maxLength: 40
           pattern: "^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"
           description: Name.
-        retentionPeriod:
+        retentionPeriod: &retention
           type: string
           default: 14d
           maxLength: 16
           pattern: "^[0-9]+[hdwy]?$"
-          description: Retention period such as 12h, 14d, 2y or a number of months.
+          description: Retention period such as 36h, 14d, 2y or a number of months.
+          x-kubernetes-validations:
+            - rule: "!self.matches('^0*(0[dwy]?|(1?[0-9]|2[0-3])h)$')"
+              message: must be at least one day
         deduplicationInterval:
           type: string
           default: 15s
@@ -77,12 +80,7 @@ spec:
       required: [name]
       properties:
         name: *name
-        retentionPeriod:
-          type: string
-          default: "1"
-          maxLength: 16
-          pattern: "^[0-9]+[hdwy]?$"
-          description: Retention period such as 12h, 14d, 2y or a number of months.
+        retentionPeriod: { <<: *retention, default: "1" }
         storage: *disk
         storageClassName: { is: storageClass, default: replicated }
   vmagent:
@@ -124,7 +122,12 @@ spec:
           slack:
             description: Slack notifications.
             properties:
-              url: { type: string, default: "", maxLength: 500, description: Slack webhook URL. }
+              url:
+                type: string
+                default: ""
+                maxLength: 500
+                pattern: "^(https?://[^ /][^ ]*)?$"
+                description: Slack webhook URL.
               disabledSeverity: *quiet
   grafana:
     description: Grafana settings.
@@ -148,6 +151,8 @@ spec:
 old: [oidc]
 
 values:
+  isEnabled: ${platform.?tenant.?monitoring.orValue("") == tenant}
+  apiClientLabels: '${merged(labels, {"policy.cozystack.io/allow-to-apiserver": "true"})}'
   above: ${platform.?tenant.?host.orValue("")}
   # Who shares an Ingress with others publishes names below the tenant's only.
   domain: >-
@@ -173,7 +178,11 @@ values:
               chat_id: ${int(chat.trim())}
     - $if spec.alerta.alerts.slack.url != "":
         name: slack
-        slack_configs: [{ api_url: "${spec.alerta.alerts.slack.url}", send_resolved: true }]
+        slack_configs:
+          - api_url: ${spec.alerta.alerts.slack.url}
+            send_resolved: true
+            # The default message has only labels.
+            text: "{{ range .Alerts }}{{ .Annotations.summary }}\n{{ end }}"
   # The tenant at the top looks after the platform, whose namespaces are no tenant's.
   isTop: ${tenant == "tenant-root"}
   ours: { matchLabels: { namespace.cozystack.io/monitoring: "${tenant}" } }
@@ -195,17 +204,47 @@ values:
             receiver: ${one.name}
             continue: true
             matchers:
-              - severity!~"${(["none"] + quiet[one.name].map(x, word(string(x).trim()))).join("|")}"
+              - >-
+                severity!~"${(["none"] + quiet[one.name].map(x, string(x).trim())
+                .filter(x, x != "").map(x, word(x))).join("|")}"
     receivers: '${[{"name": "nobody"}] + receivers}'
   claims:
-    - $if platform.?tenant.?monitoring.orValue("") == tenant:
+    - $if isEnabled:
         - $for at in range(2):
             - $for store in spec.metricsStorages: vmstorage-db-vmstorage-${store.name}-${at}
             - $for store in spec.logsStorages: vlstorage-db-vlstorage-${store.name}-${at}
+  stores:
+    $for store in spec.metricsStorages:
+      metrics-${store.name}:
+        apiVersion: operator.victoriametrics.com/v1beta1
+        kind: VMCluster
+        metadata: { name: "${store.name}" }
+    $for store in spec.logsStorages:
+      logs-${store.name}:
+        apiVersion: operator.victoriametrics.com/v1
+        kind: VLCluster
+        metadata: { name: "${store.name}" }
+  pending:
+    - $for id in stores.map(id, id) + ["agent", "alertmanager", "rules"]:
+        - $if live[?id].?status.?updateStatus.orValue("") != "operational": ["${id}"]
+    # Its operator reports success before any pod runs.
+    - $if live.?grafanaPods.?status.?availableReplicas.orValue(0) == 0: [grafana]
 
 reads:
+  grafanaPods: { apiVersion: apps/v1, kind: Deployment, metadata: { name: "${name}-deployment" } }
+  $for id, store in stores:
+    current-${id}: ${store}
   $for claim in claims:
     ${claim}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "${claim}" } }
+
+# A second app would take over the store's volumes, and delete them with itself.
+refusals:
+  - $for id, store in stores:
+      - $for owner in live[?"current-" + id].?metadata.?ownerReferences.orValue([]):
+          - $if owner.name != name && name != "monitoring":
+              - >-
+                spec.${id.split("-")[0]}Storages: ${store.metadata.name} belongs to
+                ${owner.kind} ${owner.name}; choose another name
 
 objects:
   # The operator leaves its claims behind. Owned by the app, they are deleted with it.
@@ -214,7 +253,7 @@ objects:
       ${claim}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "${claim}" } }
 
   # Others send to the stores by name, so these names are as short as users wrote them.
-  $if platform.?tenant.?monitoring.orValue("") == tenant:
+  $if isEnabled:
     $for store in spec.metricsStorages:
       metrics-${store.name}:
         apiVersion: operator.victoriametrics.com/v1beta1
@@ -227,6 +266,7 @@ objects:
           $for part in ["vminsert", "vmselect", "vmstorage"]:
             ${part}:
               replicaCount: 2
+              podMetadata: { labels: "${labels}" }
               podDisruptionBudget: { maxUnavailable: 1 }
               topologySpreadConstraints:
                 - maxSkew: 1
@@ -270,9 +310,14 @@ objects:
                     matchLabels:
                       app.kubernetes.io/name: ${part}
                       app.kubernetes.io/instance: ${store.name}
+              podMetadata:
+                labels:
+                  $for key, value in labels:
+                    ${key}: ${value}
+                  $if part == "vlinsert": { cozystack.io/service: monitoring }
+              # Descendants reach vlinsert to send logs. By default it would also answer their queries.
               $if part == "vlinsert":
-                # Clusters of tenants below send their logs here.
-                podMetadata: { labels: { cozystack.io/service: monitoring } }
+                extraArgs: { select.disable: "true" }
               $if part == "vlstorage":
                 retentionPeriod: ${store.retentionPeriod}
                 storage:
@@ -287,7 +332,7 @@ objects:
     metadata: { name: "${name}" }
     spec:
       managedMetadata: { labels: "${labels}" }
-      podMetadata: { labels: { policy.cozystack.io/allow-to-apiserver: "true" } }
+      podMetadata: { labels: "${apiClientLabels}" }
       scrapeInterval: 30s
       externalLabels:
         $for key, value in spec.vmagent.externalLabels:
@@ -317,7 +362,7 @@ objects:
     metadata: { name: "${name}" }
     spec:
       managedMetadata: { labels: "${labels}" }
-      podMetadata: { labels: { policy.cozystack.io/allow-to-apiserver: "true" } }
+      podMetadata: { labels: "${apiClientLabels}" }
       replicaCount: 2
       topologySpreadConstraints:
         - maxSkew: 1
@@ -334,7 +379,7 @@ objects:
     metadata: { name: "${name}" }
     spec:
       managedMetadata: { labels: "${labels}" }
-      podMetadata: { labels: { policy.cozystack.io/allow-to-apiserver: "true" } }
+      podMetadata: { labels: "${apiClientLabels}" }
       evaluationInterval: 15s
       datasource: { url: "${select}" }
       remoteRead: { url: "${select}" }
@@ -361,11 +406,7 @@ objects:
           podAntiAffinityType: preferred,
           topologyKey: kubernetes.io/hostname,
         }
-      inheritedMetadata:
-        labels:
-          $for key, value in labels:
-            ${key}: ${value}
-          policy.cozystack.io/allow-to-apiserver: "true"
+      inheritedMetadata: { labels: "${apiClientLabels}" }
       monitoring: { enablePodMonitor: "${platform.?monitoring.orValue(false)}" }
   login:
     apiVersion: v1
@@ -463,20 +504,17 @@ objects:
         instanceSelector: { matchLabels: { grafana: "${name}" } }
         grafanaCom: { id: "${id}" }
 
-ready: >-
-  live.grafana.status.stageStatus == "success"
-  && spec.metricsStorages.map(store, "metrics-" + store.name)
-  .all(store, live[store].status.updateStatus == "operational")
-  && spec.logsStorages.map(store, "logs-" + store.name)
-  .all(store, live[store].status.updateStatus == "operational")
+ready: pending.size() == 0 && live.grafana.status.stageStatus == "success"
 progress: >-
-  ${spec.metricsStorages.filter(store,
-  live[?"metrics-" + store.name].?status.?updateStatus.orValue("") == "operational").size()}
-  of ${spec.metricsStorages.size()} stores of metrics are ready
+  ${!isEnabled ? "the stores do not run until the Tenant has monitoring: true"
+  : pending.size() > 0 ? "waiting for " + pending.join(", ")
+  : given(live.?grafana.?status.?lastMessage.orValue("")).orValue("all servers are ready")}
 
 warnings:
+  - $if spec.logsStorages.size() > 0 && !("logs-generic" in stores):
+      - logsStorages has no store named generic, so the logs of pods are not collected
   - $for id, object in live:
-      - $if object.?status.?updateStatus.orValue("") == "failed":
+      - $if object.?status.?updateStatus.orValue("") == "failed" && !id.startsWith("current-"):
           - 'the operator cannot apply ${id}: ${object.status.?reason.orValue("see its log")}'
 
 show:

@@ -147,6 +147,7 @@ values:
   host: >-
     ${spec.host != "" && (platform.?tenant.?ingress.orValue("") == tenant
     || spec.host.endsWith("." + domain)) ? spec.host : domain == "" ? "" : "s3." + domain}
+  isPublished: ${host != "" && platform.?tenant.?ingress.orValue("") != ""}
   # Servers that are alike: their name, and what differs from spec.volume.
   groups:
     - $if spec.topology == "Simple":
@@ -197,6 +198,35 @@ values:
     - { name: certificate, secret: { secretName: "${name}-tls" } }
   podName: { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
   podAddress: { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+  # The driver removes users from identity.json, but SeaweedFS has moved each to its own file by
+  # then. This deletes the files of the users, named ba-UID, whose BucketAccess is gone.
+  revoker: |
+    trap exit TERM
+    account=/var/run/secrets/kubernetes.io/serviceaccount
+    accesses() {
+      echo "Authorization: Bearer $(cat $account/token)" |
+        curl -sSf --max-time 60 --cacert $account/ca.crt --header @- \
+          https://kubernetes.default.svc/apis/objectstorage.k8s.io/v1alpha1/bucketaccesses
+    }
+    filer() { echo "$*" | timeout 120 weed shell -master="$MASTERS"; }
+    # Succeeds only if there was nothing to revoke, because weed shell exits with 0 after errors.
+    revoke() {
+      # In this order, a user that is created in between is not revoked.
+      users=$(filer fs.ls -l /etc/iam/identities/) && list=$(accesses) || return
+      echo "$users" | grep -q 'total [0-9]' || return
+      status=0
+      for uid in $(echo "$users" | sed -nE 's|.*/ba-([0-9a-f-]{36})[.]json$|\1|p'); do
+        case $list in *"$uid"*) continue ;; esac
+        echo "revoking ba-$uid"
+        filer fs.rm "/etc/iam/identities/ba-$uid.json"
+        status=1
+      done
+      return $status
+    }
+    while sleep 10; do
+      current=$(accesses | grep -oE '[0-9a-f-]{36}' | md5sum)
+      if [ "$current" != "$checked" ] && revoke; then checked=$current; fi
+    done
 
 objects:
   # Servers know each other by certificates of an authority that signs for nobody else.
@@ -460,6 +490,8 @@ objects:
             app.kubernetes.io/instance: ${name}
             seaweedfs: filer
         spec:
+          # weed would read S3_PORT, from a Service named s3, as its flag -s3.port.
+          enableServiceLinks: false
           automountServiceAccountToken: false
           securityContext: ${user}
           topologySpreadConstraints:
@@ -582,7 +614,7 @@ objects:
         maxUnavailable: 1
         selector: { matchLabels: { seaweedfs: "${part}", app.kubernetes.io/instance: "${name}" } }
 
-  $if host != "" && platform.?tenant.?ingress.orValue("") != "":
+  $if isPublished:
     ingress:
       apiVersion: networking.k8s.io/v1
       kind: Ingress
@@ -609,7 +641,8 @@ objects:
                   backend: { service: { name: "${name}-s3", port: { name: http } } }
 
   # Makes the buckets of the kind Bucket. Each of them lets it write that bucket's Secrets only.
-  $if platform.?tenant.?seaweedfs.orValue("") == tenant:
+  # Only the Tenant's own app runs the driver: a second one would answer for the same buckets.
+  $if platform.?tenant.?seaweedfs.orValue("") == tenant && name == "seaweedfs":
     account:
       apiVersion: v1
       kind: ServiceAccount
@@ -674,7 +707,7 @@ objects:
                   - { name: DRIVERNAME, value: "${tenant}.seaweedfs.objectstorage.k8s.io" }
                   - name: ENDPOINT
                     value: >-
-                      ${host != "" ? "https://" + host
+                      ${isPublished ? "https://" + host
                       : "http://" + name + "-s3." + tenant + ".svc:8333"}
                   - { name: SEAWEEDFS_FILER, value: "${name}-filer:18888" }
                   - { name: WEED_GRPC_CA, value: /certificate/ca.crt }
@@ -689,6 +722,13 @@ objects:
                     valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
                 resources: ${sizing({}, "t1.nano")}
                 volumeMounts: [{ name: socket, mountPath: /var/lib/cosi }]
+              - name: revoker
+                image: ${image}
+                command: [sh, -c, "${revoker}"]
+                env: [{ name: MASTERS, value: "${masters}" }]
+                resources: '${sizing({"memory": "256Mi"}, "t1.nano")}'
+                securityContext: ${locked}
+                volumeMounts: ${mounts}
             volumes: "${files + [{'name': 'socket', 'emptyDir': {}}]}"
 
     # No tenant's name has a dot, so none is taken by another's pool.

@@ -1,0 +1,151 @@
+/** Bucket, SeaweedFS, Ingress and Monitoring against the behavior of their controllers. */
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { APP_NAME, type Instance, loadApp, type Rendered } from './index.ts'
+
+type Fields = Instance['spec']
+
+const namespace = 'tenant-shop'
+const tenant = { ingress: namespace, monitoring: namespace, seaweedfs: namespace }
+
+function renderer(name: string): (instance?: Partial<Instance>) => Rendered {
+  const url = new URL(`../../../bundles/apps/${name}.yaml`, import.meta.url)
+  const app = loadApp(readFileSync(url, 'utf8'), name)
+  const defaults = { name, namespace, platform: { tenant }, passwords: {}, spec: {}, live: {} }
+  return (instance) => app.render({ ...defaults, ...instance })
+}
+
+const text = ({ objects }: Rendered, id: string): string => JSON.stringify(objects.get(id))
+
+describe('Bucket', () => {
+  const renderBucket = renderer('bucket')
+  const access = (user: string, accessGranted = true): object => ({
+    metadata: { name: `bucket-a-${user}` },
+    spec: { bucketAccessClassName: namespace },
+    status: { accessGranted },
+  })
+  const render = (users: Fields, items: readonly object[], live: Fields = {}): Rendered =>
+    renderBucket({ name: 'a', spec: { users }, live: { currentAccesses: { items }, ...live } })
+  const BOTH = { ann: {}, bob: {} }
+
+  it.each([
+    ['adds the first user', BOTH, [], ['user-ann']],
+    ['waits for its keys', BOTH, [access('ann', false)], ['user-ann']],
+    ['adds the next user', BOTH, [access('ann')], ['user-ann', 'user-bob']],
+    ["deletes a demoted user's access", { ann: { readonly: true } }, [access('ann')], []],
+  ])('%s', (_, users, accesses, expected) => {
+    const ids = [...render(users, accesses).objects.keys()]
+    expect(ids.filter((id) => id.startsWith('user-'))).toEqual(expected)
+  })
+
+  it("lets the driver delete a removed user's Secret", () => {
+    expect(text(render({}, [access('ann')]), 'keys')).toContain('bucket-a-ann')
+  })
+
+  it('labels each Secret once, so that it is deleted with the app', () => {
+    const labeledSecrets = { items: [{ metadata: { name: 'bucket-a-ann' } }] }
+    expect(render(BOTH, [access('ann'), access('bob')], { labeledSecrets }).patches).toMatchObject([
+      { metadata: { name: 'bucket-a-bob', labels: { [APP_NAME]: 'a' } } },
+    ])
+  })
+
+  it('stays with the SeaweedFS that has its objects', () => {
+    const spec = { bucketClassName: 'lock.tenant-root' }
+    const { objects } = render(BOTH, [], { currentClaim: { spec, status: { bucketName: 'b' } } })
+    expect(objects.get('user-ann')?.spec).toMatchObject({ bucketAccessClassName: 'tenant-root' })
+    expect(objects.get('keysGrant')?.subjects).toMatchObject([{ namespace: 'tenant-root' }])
+  })
+})
+
+describe('SeaweedFS', () => {
+  const render = renderer('seaweedfs')
+  const [KEPT, REMOVED] = ['1'.repeat(36), '2'.repeat(36)]
+
+  it.each([
+    [namespace, 'https://s3.example.org'],
+    ['', 'http://seaweedfs-s3.tenant-shop.svc:8333'],
+  ])('with the ingress "%s" gives users the endpoint %s', (ingress, endpoint) => {
+    const platform = { tenant: { ...tenant, ingress, host: 'example.org' } }
+    expect(text(render({ platform }), 'buckets')).toContain(endpoint)
+  })
+
+  it('runs no second driver', () => {
+    expect(render({ name: 'second' }).objects.has('buckets')).toBe(false)
+  })
+
+  it.each([
+    ['only removed users', `echo ${KEPT}`, [`fs.rm /etc/iam/identities/ba-${REMOVED}.json`]],
+    ['no user while the API server is down', 'false', null],
+  ])('revokes %s', (_, response, expected) => {
+    const { containers } = JSON.parse(text(render(), 'buckets')).spec.template.spec
+    const fakes = `
+      cat() { :; }
+      sleep() { [ -z "$slept" ] && slept=1; }
+      curl() { ${response}; }
+      timeout() {
+        head -n 1
+        printf '/etc/iam/identities/%s.json\\n' admin ba-${KEPT} ba-${REMOVED}
+        echo total 3
+      }\n`
+    const output = execFileSync('sh', ['-c', fakes + containers.at(-1).command.at(-1)])
+    expect(output.toString().match(/fs.rm.*/g)).toEqual(expected)
+  })
+})
+
+describe('Ingress', () => {
+  const render = renderer('ingress')
+
+  it.each([
+    [{}, true],
+    [{ cloudflareProxy: true }, true],
+    [{ proxyProtocol: true }, false],
+  ])("with %j recovers HTTPS clients' addresses with a snippet: %s", (spec, expected) => {
+    expect(text(render({ spec }), 'config').includes('set_real_ip_from 127.0.0.1')).toBe(expected)
+  })
+
+  it('warns about an address that it may not use', () => {
+    const { warnings } = render({ spec: { externalIPs: ['192.0.2.1'] } })
+    expect(warnings).toEqual([expect.stringContaining('192.0.2.1')])
+  })
+})
+
+describe('Monitoring', () => {
+  const render = renderer('monitoring')
+  const operational = { status: { updateStatus: 'operational' } }
+  const running = {
+    ...Object.fromEntries([...render().objects.keys()].map((id) => [id, operational])),
+    grafana: { status: { stageStatus: 'success' } },
+    grafanaPods: { status: { availableReplicas: 2 } },
+  }
+
+  it.each(['agent', 'alertmanager', 'rules', 'logs-generic', 'grafanaPods'])('needs %s', (id) => {
+    expect(render({ live: running }).isReady).toBe(true)
+    expect(render({ live: { ...running, [id]: {} } }).isReady).toBe(false)
+  })
+
+  it('answers no queries where descendants send their logs', () => {
+    expect(render().objects.get('logs-generic')?.spec).toMatchObject({
+      vlinsert: { extraArgs: { 'select.disable': 'true' } },
+    })
+  })
+
+  it("does not take over another app's store", () => {
+    const ownerReferences = [{ kind: 'Monitoring', name: 'first' }]
+    const live = { 'current-metrics-longterm': { metadata: { ownerReferences } } }
+    expect(() => render({ name: 'first', live })).not.toThrow()
+    expect(() => render({ name: 'second', live })).toThrow('longterm belongs to Monitoring first')
+  })
+
+  it.each([
+    ['', 'none'],
+    ['info, warning,', 'none|info|warning'],
+  ])('mutes the severities "%s"', (disabledSeverity, pattern) => {
+    const slack = { url: 'https://chat.example.org', disabledSeverity }
+    const { data } = JSON.parse(
+      text(render({ spec: { alerta: { alerts: { slack } } } }), 'alertConfig'),
+    )
+    const { route } = JSON.parse(atob(data['alertmanager.yaml']))
+    expect(route.routes[0].matchers).toEqual([`severity!~"${pattern}"`])
+  })
+})
