@@ -1,9 +1,11 @@
 /** The layer's part of a platform installation, on a real API server with the shipped RBAC. */
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { KubeObject } from '@keelson/shared/bundles'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { parse } from 'yaml'
 import { until } from '../programs/index.ts'
+import { createAsk } from './api.ts'
 import { type Driver, startDriver } from './driver.ts'
 import { schemalessDefinition } from './published-kinds.ts'
 
@@ -180,4 +182,43 @@ it("deletes a tenant cluster's load balancers and snapshots, and no other's", as
   for (const list of [services, snapshots])
     expect((await get(list)).items).toMatchObject([{ metadata: { name: 'b' } }])
   expect((await ask('GET', adopted)).status).toBe(404)
+})
+
+it("keeps a tenant's pods out of other tenants' networks", async () => {
+  const { ask, server } = driver.kubernetes
+  const core = '/api/v1/namespaces/tenant-root'
+  const account = '/api/v1/namespaces/kube-system/serviceaccounts'
+  // Kubernetes binds this account to a role that may create pods.
+  await ask('POST', account, { metadata: { name: 'job-controller' } })
+  const { token } = (await ask('POST', `${account}/job-controller/token`, {})).body.status
+  const [{ cluster }] = parse(await readFile(driver.kubernetes.kubeconfig, 'utf8')).clusters
+  const controller = createAsk({
+    authority: atob(cluster['certificate-authority-data']),
+    server,
+    token,
+  })
+  async function admit(key: string, value: string): Promise<string> {
+    const metadata = { name: 'vm', annotations: { [key]: value } }
+    const spec = { containers: [{ name: 'vm', image: 'vm' }], serviceAccountName: 'tenant-root' }
+    const { body } = await controller('POST', `${core}/pods?dryRun=All`, { metadata, spec })
+    return body.message ?? 'admitted'
+  }
+  const networks = 'k8s.v1.cni.cncf.io/networks'
+  const subnet = 'subnet-1.tenant-root.ovn.kubernetes.io/logical_switch'
+  for (const [key, value] of [
+    [networks, 'own, tenant-bank/lan@eth1'],
+    [networks, '[{"name": "lan", "NameSpace" : "tenant-root-a"}]'],
+    [networks, String.raw`[{"name": "lan", "namespace": "\u0074enant-bank"}]`],
+    ['v1.multus-cni.io/default-network', 'tenant-bank/lan'],
+    ['ovn.kubernetes.io/logical_switch', 'subnet-2'],
+    [subnet, 'subnet-2'],
+  ] as const)
+    await expect.poll(() => admit(key, value)).toContain(`${key} must name networks of tenant-root`)
+  for (const [key, value] of [
+    [networks, 'tenant-lan, tenant-root/lan, default/shared'],
+    [networks, '[{"name":"tenant-lan","namespace":"tenant-root","ips":["10.1.0.2/24"]}]'],
+    [subnet, 'subnet-1'],
+    ['note', 'tenant-bank/lan'],
+  ] as const)
+    expect(await admit(key, value)).toBe('admitted')
 })

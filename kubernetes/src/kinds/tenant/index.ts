@@ -3,6 +3,7 @@
  * and network isolation.
  */
 import type { GroupKindModule } from '../apps-group/index.ts'
+import { ATTACHMENT_POLICY } from './attachment-policy.ts'
 import { createTenantController } from './controller.ts'
 import { DEFINITION } from './definition.ts'
 import { createLogOutputController } from './log-outputs.ts'
@@ -23,7 +24,7 @@ export {
 /** The kind, with all that belongs to it. */
 export const TENANT_MODULE: GroupKindModule = {
   definition: DEFINITION,
-  objects: [...TENANT_ROLES, ...GUARD_POLICIES],
+  objects: [...TENANT_ROLES, ...GUARD_POLICIES, ...ATTACHMENT_POLICY],
   controllers(world) {
     const grant = createQuotaGranter(world)
     return [
