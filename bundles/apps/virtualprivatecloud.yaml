@@ -46,7 +46,7 @@ spec:
 values:
   id: vpc-${sha256(tenant + "/" + name).substring(0, 6)}
   subnets: >-
-    ${spec.subnets.map(one, { "name": one.name, "cidr": one.cidr, "id": "subnet-" +
+    ${spec.subnets.map(one, { "name": one.name, "cidr": one.cidr.lowerAscii(), "id": "subnet-" +
     sha256(tenant + "/" + id + "/" + one.name).substring(0, 8) })}
   # Both ends have to come to the same addresses: the lower id has the first.
   others: >-
@@ -63,10 +63,52 @@ values:
           ${side}: >-
             169.254.${(link.at[0] * 16 + link.at[1]) % 160 + 1}.${
             link.at[2] * 16 + link.at[3] / 4 * 4 + end}
+  # IDs are short enough to collide, so a peer's ID counts only while the named tenant has it.
+  presentPeers: >-
+    ${range(others.size()).filter(at,
+    !live[?others[at]].?metadata.?deletionTimestamp.hasValue() &&
+    ["apps.keelson.io/tenant", "meta.helm.sh/release-namespace"].exists(key,
+    live[?others[at]].?metadata.?annotations[?key].orValue("-") == spec.peers[at].tenantNamespace))}
+  mutualPeers: >-
+    ${presentPeers.filter(at,
+    live[others[at]].?spec.?vpcPeerings.orValue([]).exists(one, one.remoteVpc == id))}
+  ranges:
+    - $for one in subnets:
+        - $for cidr in one.cidr.split(","): { subnet: "${one.name}", cidr: "${cidr}" }
+  deleting: >-
+    ${subnets.filter(one, live[?one.id].?metadata.?deletionTimestamp.hasValue())
+    .map(one, one.name)}
+  isIdTaken: >-
+    ${labels.exists(key, live.?vpc.?metadata.?labels[?key].orValue(labels[key]) != labels[key])}
   # A private subnet drops all other traffic. The subnets of peers are the destinations of routes.
   allowed:
-    - $for one in spec.subnets: ${one.cidr.split(",")}
-    - $for one in spec.routes: '${one.cidr + (one.cidr.contains("/") ? "" : one.cidr.contains(":") ? "/128" : "/32")}'
+    - $for one in ranges: ${one.cidr}
+    - $for one in spec.routes: '${one.cidr.lowerAscii() + (one.cidr.contains("/") ? "" : one.cidr.contains(":") ? "/128" : "/32")}'
+
+reads:
+  $for other in others:
+    ${other}: { apiVersion: kubeovn.io/v1, kind: Vpc, metadata: { name: "${other}" } }
+  $for one in subnets:
+    ${one.id}: { apiVersion: kubeovn.io/v1, kind: Subnet, metadata: { name: "${one.id}" } }
+
+# Kube-OVN accepts these mistakes, and then misroutes or stops updating the VPC.
+refusals:
+  - $for one in ranges:
+      - $if ipVersion(one.cidr) == 0: "spec.subnets: ${one.cidr} of ${one.subnet} is not a valid CIDR"
+      - $for other in ranges.filter(other, other.subnet < one.subnet):
+          - $if cidrsOverlap(one.cidr, other.cidr): >-
+              spec.subnets: ${one.cidr} of ${one.subnet} overlaps ${other.cidr} of ${other.subnet}
+  - $for one in subnets.filter(one, !(one.name in deleting)):
+      - $for gateway in live[?one.id].?spec.?gateway.orValue("").split(","):
+          - $if gateway != "" && !one.cidr.split(",").exists(cidr, cidrsOverlap(cidr, gateway)): >-
+              spec.subnets: the CIDR of ${one.name} must keep its gateway ${gateway}; add a subnet
+              with another name instead
+  - $for one in spec.routes:
+      - $if ipVersion(one.cidr) == 0: "spec.routes: ${one.cidr} is not a valid CIDR"
+      - $if ipVersion(one.nextHopIP) == 0 || one.nextHopIP.contains("/"): >-
+          spec.routes: the next hop ${one.nextHopIP} is not an IP address
+  - $if id in others: "spec.peers: a VPC cannot peer with itself"
+  - $if isIdTaken: "another VPC has the ID ${id}: create this VPC under another name"
 
 objects:
   vpc:
@@ -79,13 +121,14 @@ objects:
         - $for one in spec.routes:
             { cidr: "${one.cidr}", nextHopIP: "${one.nextHopIP}", policy: policyDst }
       vpcPeerings:
-        - $for one in peerings: { remoteVpc: "${one.to}", localConnectIP: "${one.local}/30" }
+        - $for at in presentPeers:
+            { remoteVpc: "${peerings[at].to}", localConnectIP: "${peerings[at].local}/30" }
 
   $for subnet in subnets:
     subnet-${subnet.name}:
       apiVersion: kubeovn.io/v1
       kind: Subnet
-      metadata: { name: "${subnet.id}" }
+      metadata: { name: "${subnet.id}", annotations: { apps.keelson.io/wait-for: Ready } }
       spec:
         vpc: ${id}
         cidrBlock: ${subnet.cidr}
@@ -107,10 +150,17 @@ objects:
           "server_socket": "/run/openvswitch/kube-ovn-daemon.sock",
           "provider": subnet.id + "." + tenant + ".ovn" })}
 
-ready: live.vpc.status.standby
+ready: live.vpc.status.standby && deleting.size() == 0
 progress: >-
-  ${spec.subnets.size()} subnets${range(spec.peers.size()).map(at,
+  ${spec.subnets.size()} subnets${subnets.map(one, one.name in deleting
+  ? "; the previous " + one.name + " is being deleted: stop its pods and VMs"
+  : "; " + one.name + " is network " + one.id).join("")}${range(spec.peers.size()).map(at,
   "; next hop to " + spec.peers[at].vpcName + " is " + peerings[at].remote).join("")}
+
+warnings:
+  - $for at in range(others.size()).filter(at, !(at in mutualPeers)): >-
+      VPC ${spec.peers[at].vpcName} in ${spec.peers[at].tenantNamespace} does not exist, or does not
+      list this VPC in its peers
 
 show:
   version: ${id}

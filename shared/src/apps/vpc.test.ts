@@ -4,8 +4,8 @@ import { type Instance, loadApp, type Rendered } from './index.ts'
 
 const file = new URL('../../../bundles/apps/virtualprivatecloud.yaml', import.meta.url)
 const app = loadApp(readFileSync(file, 'utf8'), 'virtualprivatecloud.yaml')
-const render = (spec: Instance['spec'], name = 'a'): Rendered =>
-  app.render({ name, namespace: 'tenant-shop', spec, live: {}, passwords: {} })
+const render = (spec: Instance['spec'], name = 'a', live: Instance['live'] = {}): Rendered =>
+  app.render({ name, namespace: 'tenant-shop', spec, live, passwords: {} })
 const WEB = { name: 'web', cidr: '10.1.0.0/24' }
 
 it('renders a map of subnets like the list', () => {
@@ -25,11 +25,60 @@ it('allows traffic with the other subnets and the destinations of routes', () =>
   })
 })
 
+const peersWith = (vpcName: string): Instance['spec'] => ({
+  peers: [{ tenantNamespace: 'tenant-shop', vpcName }],
+})
+
+/** Renders the VPC "b" while a Vpc with the ID of its peer "a" belongs to a tenant. */
+function besidePeer(tenant: string, spec: object = {}): Rendered {
+  const metadata = { annotations: { 'apps.keelson.io/tenant': tenant } }
+  return render(peersWith('a'), 'b', { [render({}).glance.version]: { metadata, spec } })
+}
+
 it("reports the peer's end of the link as the next hop", () => {
-  const peered = (name: string, vpcName: string): Rendered =>
-    render({ peers: [{ tenantNamespace: 'tenant-shop', vpcName }] }, name)
-  const [, hop] = /next hop to b is ([\d.]+)$/.exec(peered('a', 'b').progress) ?? []
-  expect(peered('b', 'a').objects.get('vpc')?.spec).toMatchObject({
+  const [, hop] = /next hop to b is ([\d.]+)$/.exec(render(peersWith('b')).progress) ?? []
+  expect(besidePeer('tenant-shop').objects.get('vpc')?.spec).toMatchObject({
     vpcPeerings: [{ localConnectIP: `${hop}/30` }],
   })
+})
+
+it("does not peer with another tenant's VPC that has the same ID", () => {
+  expect(besidePeer('tenant-bank').objects.get('vpc')?.spec).toMatchObject({ vpcPeerings: [] })
+})
+
+it('warns until the peer lists this VPC', () => {
+  expect(besidePeer('tenant-shop').warnings.join()).toContain('does not list this VPC')
+  const vpcPeerings = [{ remoteVpc: render({}, 'b').glance.version }]
+  expect(besidePeer('tenant-shop', { vpcPeerings }).warnings).toEqual([])
+})
+
+it.each([
+  [{ subnets: { web: { cidr: '10.1.0.0/33' } } }, '10.1.0.0/33 of web is not a valid CIDR'],
+  [{ subnets: [WEB, { name: 'all', cidr: '10.0.0.0/8' }] }, 'of web overlaps 10.0.0.0/8 of all'],
+  [{ subnets: { a: { cidr: 'fd00::/64' }, b: { cidr: '10.0.0.0/8,FD00::/48' } } }, 'overlaps'],
+  [{ routes: [{ cidr: '10.9/16', nextHopIP: '10.1.0.9' }] }, '10.9/16 is not a valid CIDR'],
+  [{ routes: [{ cidr: '10.9.0.1', nextHopIP: '10.1.0.9/24' }] }, 'is not an IP address'],
+  [peersWith('a'), 'cannot peer with itself'],
+])('refuses %j', (spec, message) => {
+  expect(() => render(spec)).toThrow(message)
+})
+
+it('lets a subnet grow but not move', () => {
+  const [, id = ''] = /web is network (\S+)/.exec(render({ subnets: [WEB] }).progress) ?? []
+  const change = (cidr: string): Rendered =>
+    render({ subnets: { web: { cidr } } }, 'a', { [id]: { spec: { gateway: '10.1.0.1' } } })
+  expect(change('10.1.0.0/23').objects.get('subnet-web')?.metadata.name).toBe(id)
+  expect(() => change('10.2.0.0/24')).toThrow('must keep its gateway 10.1.0.1')
+})
+
+it('refuses the ID of another VPC', () => {
+  const live = { vpc: render({}, 'b').objects.get('vpc') }
+  expect(render({}, 'b', live).objects.has('vpc')).toBe(true)
+  expect(() => render({}, 'a', live)).toThrow('another VPC has the ID')
+})
+
+it('accepts a peer that is listed twice', () => {
+  const peer = { tenantNamespace: 'tenant-shop', vpcName: 'b' }
+  const instance = { name: 'a', namespace: 'tenant-shop', live: {}, passwords: {} }
+  expect(Object.keys(app.reads({ ...instance, spec: { peers: [peer, peer] } }))).toHaveLength(1)
 })

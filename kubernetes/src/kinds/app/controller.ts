@@ -16,12 +16,15 @@ import {
   appKind,
   type ConditionInput,
   updateObjectStatus,
+  warningConditions,
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { findNotReadyCause, withOperatorWarnings } from './causes.ts'
 import { cleanUp, hasOrphanFinalizer, hasOrphans } from './cleanup.ts'
 import { collectEvidence } from './evidence.ts'
 import { getLiveObjects } from './live.ts'
+import { watchPendingAddresses } from './load-balancers.ts'
+import { unlessNamesTaken } from './name-conflicts.ts'
 import {
   applyAppObjects,
   applyAppPatches,
@@ -63,6 +66,7 @@ export function createAppController(app: App, world: ControllerContext): Control
   const { objects } = world
   const orders = objects<Order>(kind)
   const live = getLiveObjects(world)
+  const addresses = watchPendingAddresses(world, app.kind, () => orders.all())
   /** UIDs by key. The orphan finalizer can come and go between two passes. */
   const orphaning = new Map<string, string | undefined>()
 
@@ -96,12 +100,11 @@ export function createAppController(app: App, world: ControllerContext): Control
       app.cleanup(instance).length > 0 || (await hasClusterScopedObjects(live, desired))
     if (needsHold !== isHeld(order)) await (needsHold ? hold : letGo)(world.api, kind, order)
     const { deleting, spare, waiting } = await pruneAppObjects(world, live, owner, desired)
-    const { current, failures, named, warnings } = await applyAppObjects(
-      world,
+    const { current, failures, named, warnings } = await unlessNamesTaken(
       live,
-      owner,
-      desired,
-      own,
+      namespace,
+      desired.objects,
+      () => applyAppObjects(world, live, owner, desired, own),
     )
     failures.push(...(await applyAppPatches(world, live, owner, desired)))
 
@@ -123,14 +126,17 @@ export function createAppController(app: App, world: ControllerContext): Control
       isUrgent = await followSentinel(world, evidence.pods)
     }
     if (cause && rendered.isReady) await retryFailedObjects(world, live, owner)
+    // The app still serves clients inside the cluster, so it stays ready.
+    const unaddressed = await addresses.warningsOf(order)
+    const message = [rendered.progress, unaddressed[0]].filter(Boolean).join('; ')
     const ready: ConditionInput = cause
       ? notReady(cause)
-      : { type: 'Ready', status: 'True', reason: 'Ready', message: rendered.progress }
+      : { type: 'Ready', status: 'True', reason: 'Ready', message }
     const facts = [
       ready,
       ...notesOn(app, order),
       ...spareFacts(spare),
-      ...warningFacts([...rendered.warnings, ...warnings]),
+      ...warningConditions([...rendered.warnings, ...warnings, ...unaddressed]),
     ]
     await updateObjectStatus(world, kind, order, facts, {
       objects: [...named, ...waiting, ...deleting, ...spare],
@@ -175,6 +181,7 @@ export function createAppController(app: App, world: ControllerContext): Control
         else if (hasOrphanFinalizer(order)) orphaning.set(key, order.metadata.uid)
         look(key)
       })
+      addresses.onChange(look)
       live.onChange((owner) => {
         const [ownerKind, key = ''] = owner.split(' ')
         if (ownerKind === app.kind) look(key)
@@ -238,13 +245,6 @@ function unfinished(
 function notReady({ message, reason }: NotReadyCause): ConditionInput {
   const line = message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_CHARACTERS)
   return { type: 'Ready', status: 'False', reason, message: line }
-}
-
-function warningFacts(warnings: readonly string[]): readonly ConditionInput[] {
-  if (warnings.length === 0) return []
-  return [
-    { type: 'Warning', status: 'True', reason: 'NeedsAttention', message: warnings.join('; ') },
-  ]
 }
 
 function spareFacts(spare: readonly NamedObject[]): readonly ConditionInput[] {

@@ -15,6 +15,7 @@ import {
 import { createAppController } from './controller.ts'
 
 export { createCustomAppController, MANAGED_APPS } from './custom-apps.ts'
+export { watchPendingAddresses } from './load-balancers.ts'
 export { cachedRequest, discoverKinds } from './request-cache.ts'
 
 /** The apps whose files are in a directory. Raises INVALID_ARGUMENT for one with mistakes. */

@@ -32,8 +32,11 @@ export interface LiveObjects {
   kindOf(object: Pick<AppObject, 'apiVersion' | 'kind'>): Promise<ObjectKind | undefined>
   /** The object as it is; of kinds that are watched only its metadata and status. */
   get(object: AppObject, namespace: string): Promise<KubeObject | undefined>
-  /** The full object, for templates. Without a name, the `items` that have the object's labels. */
-  whole(object: AppObject, namespace: string): Promise<KubeObject | undefined>
+  /**
+   * The full object, for templates. Without a name, the `items` that have the object's labels.
+   * `reader`, an app as in `onChange`, learns when a watched cluster-scoped object next changes.
+   */
+  whole(object: AppObject, namespace: string, reader?: string): Promise<KubeObject | undefined>
   /** Calls with "kind namespace/name" of the app whenever one of its objects has changed. */
   onChange(listen: (app: string) => void): void
 }
@@ -66,6 +69,8 @@ function createLive(world: ControllerContext): LiveObjects {
   const kinds = new Map<string, ObjectKind>()
   const mirrors = new Map<ObjectKind, Mirror<KubeObject>>()
   const listeners: ((app: string) => void)[] = []
+  /** Apps by the "kind name" of the cluster-scoped object that they have read. */
+  const readers = new Map<string, Set<string>>()
 
   function watched(kind: ObjectKind): Mirror<KubeObject> {
     const known = mirrors.get(kind)
@@ -77,6 +82,10 @@ function createLive(world: ControllerContext): LiveObjects {
     mirrors.set(kind, mirror)
     const owners = new Map<string, string>()
     mirror.onChange((key) => {
+      const id = `${kind.kind} ${key}`
+      const waiting = readers.get(id) ?? []
+      readers.delete(id)
+      for (const reader of waiting) for (const listen of listeners) listen(reader)
       const metadata = mirror.all().get(key)?.metadata
       const { labels = {} } = metadata ?? {}
       const namespace = metadata?.namespace ?? metadata?.annotations?.[TENANT_ANNOTATION]
@@ -111,14 +120,16 @@ function createLive(world: ControllerContext): LiveObjects {
   return {
     kindOf,
     get,
-    async whole(object, namespace) {
+    async whole(object, namespace, reader) {
       const kind = await kindOf(object)
       if (!kind) return undefined
       if (object.metadata.name === undefined) {
         const query = { labelSelector: labelSelector(object.metadata.labels) }
         return { metadata: object.metadata, items: await api.list(kind, { namespace, query }) }
       }
-      // What belongs to the whole cluster is not watched: no change of it is about one app.
+      // A cluster-scoped kind is watched only if an app has objects of it.
+      const id = `${kind.kind} ${object.metadata.name}`
+      if (reader && !kind.namespaced) readers.set(id, (readers.get(id) ?? new Set()).add(reader))
       if (kind.namespaced && !(await get(object, namespace))) return undefined
       return api.get(kind, appObjectKey(kind, namespace, object.metadata.name))
     },

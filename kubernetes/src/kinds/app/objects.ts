@@ -67,12 +67,13 @@ export async function readAppObjects(
   app: App,
   instance: Instance,
 ): Promise<{ readonly read: FoundObjects; readonly own: FoundObjects }> {
+  const reader = `${app.kind} ${instance.namespace}/${instance.name}`
   async function find(
     parts: Iterable<[string, Part]>,
-    get: LiveObjects['get'],
+    get: LiveObjects['whole'],
   ): Promise<FoundObjects> {
     const found = await Promise.all(
-      [...parts].map(async ([id, part]) => [id, await get(part, instance.namespace)]),
+      [...parts].map(async ([id, part]) => [id, await get(part, instance.namespace, reader)]),
     )
     return Object.fromEntries(found.filter(([, object]) => object !== undefined))
   }

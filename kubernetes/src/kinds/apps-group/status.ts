@@ -29,6 +29,14 @@ export interface AppObject extends KubeObject {
   }
 }
 
+/** The condition `Warning`, if there are any warnings. */
+export function warningConditions(warnings: readonly string[]): readonly ConditionInput[] {
+  if (warnings.length === 0) return []
+  return [
+    { type: 'Warning', status: 'True', reason: 'NeedsAttention', message: warnings.join('; ') },
+  ]
+}
+
 /** The status that an object should have. Unchanged conditions keep their transition time. */
 export function buildObjectStatus(
   { metadata, status = {} }: AppObject,

@@ -4,7 +4,8 @@ import type { VirtualMachine } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { recordName, tenantOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { type ConditionInput, updateObjectStatus } from '../apps-group/index.ts'
+import { watchPendingAddresses } from '../app/index.ts'
+import { type ConditionInput, updateObjectStatus, warningConditions } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { hold, isHeld, isInstalled, letGo } from '../kubevirt/index.ts'
 import { createClaimLookup } from '../persistent-volume/index.ts'
@@ -37,6 +38,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
   const claimed = createClaimLookup(world)
   const companion = createCompanionReconciler(world)
   const ownNetworks = createKeelsonNetworkFinder(world)
+  const addresses = watchPendingAddresses(world, VM_INSTANCES.kind, () => instances.all())
   const hasEngine = isInstalled(world, 'virtualmachines.kubevirt.io')
   /** Object keys by VM name. */
   const keys = new Map<string, string>()
@@ -47,7 +49,8 @@ export function createVmInstanceController(world: ControllerContext): Controller
     vm?: VirtualMachine,
   ) => {
     const fields = vm ? instanceStatusFields(vm) : { phase: 'Pending', host: null, address: null }
-    await updateObjectStatus(world, VM_INSTANCES, instance, facts, fields)
+    const warnings = warningConditions(await addresses.warningsOf(instance))
+    await updateObjectStatus(world, VM_INSTANCES, instance, [...facts, ...warnings], fields)
   }
 
   /** Without a VM, the instance is not ready; with one, it is only out of sync with its spec. */
@@ -127,6 +130,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
         }
         look(key)
       })
+      addresses.onChange(look)
       disks.onChange((disk) => {
         for (const key of users.get(disk) ?? []) look(key)
       })
