@@ -124,7 +124,8 @@ objects:
         - $for at in presentPeers:
             { remoteVpc: "${peerings[at].to}", localConnectIP: "${peerings[at].local}/30" }
 
-  $for subnet in subnets:
+  # Kube-OVN never finishes deleting a subnet whose CIDR has changed in the meantime.
+  $for subnet in subnets.filter(one, !(one.name in deleting)):
     subnet-${subnet.name}:
       apiVersion: kubeovn.io/v1
       kind: Subnet

@@ -82,3 +82,17 @@ it('accepts a peer that is listed twice', () => {
   const instance = { name: 'a', namespace: 'tenant-shop', live: {}, passwords: {} }
   expect(Object.keys(app.reads({ ...instance, spec: { peers: [peer, peer] } }))).toHaveLength(1)
 })
+
+it('leaves a subnet alone while it is being deleted', () => {
+  const spec = { subnets: [WEB] }
+  const id = render(spec).objects.get('subnet-web')!.metadata.name
+  const { isReady, objects, progress } = render(spec, 'a', {
+    vpc: { status: { standby: true } },
+    [id]: {
+      metadata: { deletionTimestamp: '2030-01-31T12:00:00Z' },
+      spec: { gateway: '10.9.0.1' },
+    },
+  })
+  expect([isReady, ...objects.keys()]).toEqual([false, 'vpc'])
+  expect(progress).toContain('the previous web is being deleted')
+})
