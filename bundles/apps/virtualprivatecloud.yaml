@@ -4,7 +4,7 @@ plural: virtualprivateclouds
 prefix: virtualprivatecloud-
 shortNames: [vpc]
 description: An isolated virtual private cloud (VPC) on Kube-OVN.
-testStatus: Untested
+testStatus: Tested
 
 spec:
   subnets:

@@ -163,7 +163,7 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
     },
     async remove() {
       const claims = await claimsOf(tenant(), labels)
-      const { objects } = await app.status()
+      const { objects = [] } = await app.status()
       expect((await ask('DELETE', path())).status).toBe(200)
       for (const resource of ['pods', 'services', 'persistentvolumeclaims'])
         await eventually(() => list(tenant(), resource, labels)).toEqual([])
