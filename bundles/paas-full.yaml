@@ -137,6 +137,8 @@ components:
     namespace: cozy-fluxcd
     privileged: true
     dependsOn: [cilium, kubeovn]
+    # The status page has no login by default, and its NetworkPolicy admits every namespace.
+    values: { web: { enabled: false } }
   fluxcd:
     first: true
     apis: [helm.toolkit.fluxcd.io, kustomize.toolkit.fluxcd.io, source.toolkit.fluxcd.io]
@@ -150,7 +152,15 @@ components:
         cluster: { domain: '${settings["cluster-domain"]}' }
         components:
           [source-controller, kustomize-controller, helm-controller, notification-controller]
-        distribution: { version: 2.8.x }
+        # Uses the manifests in the operator's image. The default is a download that ignores mirrors.
+        distribution: { version: 2.8.x, artifact: "" }
+    patches:
+      # The chart renders an empty artifact as null, which server-side apply rejects.
+      - $if values.instance.distribution.artifact == "":
+          - target: { kind: FluxInstance }
+            patch: |
+              - { op: add, path: /spec/distribution/artifact, value: "" }
+              - { op: remove, path: /spec/distribution/artifact }
   cilium-networkpolicy:
     <<: &cozystack { address: "https://github.com/cozystack/cozystack.git", version: v1.6.2 }
     when: '"cilium" in chosen'
@@ -389,7 +399,7 @@ components:
     apis: [postgresql.cnpg.io]
     address: https://cloudnative-pg.github.io/charts
     chart: cloudnative-pg
-    version: 0.27.1
+    version: 0.29.0
     namespace: cozy-postgres-operator
     dependsOn: [cert-manager]
   postgres-backups:
@@ -560,7 +570,8 @@ components:
     version: 3.0.5
     namespace: cozy-snapshot-controller
     dependsOn: [cilium, kubeovn]
-    values: { webhook: { enabled: false } }
+    # Matches Keelson's csi-snapshotter.
+    values: { controller: { image: { tag: v8.6.0 } }, webhook: { enabled: false } }
   keelson:
     when: settings["keelson-registry"] != ""
     apis: [keelson.io]

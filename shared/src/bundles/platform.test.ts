@@ -113,3 +113,13 @@ it("removes the chart's vmagent unless the user configures it", () => {
   const values = { 'monitoring-agents': { vmagent: { remoteWrite: { urls: ['http://own'] } } } }
   expect(find(plan({ values }), AGENTS)!.spec.postRenderers).toBeUndefined()
 })
+
+it('installs Flux without a download past the mirror, and without its open status page', () => {
+  const release = (name: string, values = {}) =>
+    find(plan({ values }), `HelmRelease cozy-fluxcd/${name}`)!.spec
+  expect(release('fluxcd-operator').values.web.enabled).toBe(false)
+  expect(release('fluxcd').values.instance.distribution.artifact).toBe('')
+  expect(release('fluxcd').postRenderers).toHaveLength(1)
+  const fluxcd = { instance: { distribution: { artifact: 'oci://m.example/flux' } } }
+  expect(release('fluxcd', { fluxcd }).postRenderers).toBeUndefined()
+})
