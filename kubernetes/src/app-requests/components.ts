@@ -5,6 +5,7 @@ import {
   deriveComponentStatuses,
   type KubeObject,
 } from '@keelson/shared/bundles'
+import { PODS } from '../api-server/index.ts'
 import type { ControllerContext } from '../kinds/index.ts'
 
 /** What Flux is given, and charts, which say why one cannot be had. */
@@ -36,7 +37,11 @@ export async function readFluxComponents({
       return lists.flat()
     }),
   )
-  return deriveComponentStatuses(found.flat() as readonly KubeObject[]).map(
+  const flux = found.flat() as readonly KubeObject[]
+  const namespaces = new Set(deriveComponentStatuses(flux).map(({ namespace }) => namespace))
+  const lists = await Promise.all([...namespaces].map((namespace) => api.list(PODS, { namespace })))
+  const pods = lists.flat().map((pod) => ({ ...pod, kind: PODS.kind }))
+  return deriveComponentStatuses([...flux, ...pods] as readonly KubeObject[]).map(
     ({ component, state, ...rest }) => ({
       ...rest,
       name: component,

@@ -38,7 +38,7 @@ export interface Component {
   readonly optional: boolean
   /** Whether its pods have full privileges on their node. */
   readonly privileged: boolean
-  /** Whether it holds data, so that Flux must not uninstall or roll it back after a failure. */
+  /** Whether it holds data, so that Flux must never uninstall it or adopt another installation. */
   readonly stateful: boolean
   /** Settings that its templates look at. */
   readonly asks: readonly string[]

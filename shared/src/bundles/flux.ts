@@ -11,6 +11,7 @@ export interface KubeObject {
   readonly metadata: {
     readonly name: string
     readonly namespace?: string
+    readonly generation?: number
     readonly labels?: Readonly<Record<string, string>>
   }
   // biome-ignore lint/suspicious/noExplicitAny: each kind has fields of its own.
@@ -23,14 +24,15 @@ export const BUNDLE_LABEL = 'keelson.io/bundle'
 export const BUNDLE_NAMESPACE = 'keelson-bundle'
 
 const INTERVAL = '5m'
-/** After a failure, Flux uninstalls or rolls back the release before it tries again. */
+/**
+ * Tries again in place. An uninstallation would delete adopted CRDs with all their objects, and the
+ * rollback of an adopted release has no target, so Flux would give up.
+ */
+const RETRY = { crds: 'CreateReplace', strategy: { name: 'RetryOnFailure', retryInterval: '1m' } }
+/** Also refuses to adopt the objects of another installation. */
+const RETRY_STATEFUL = { ...RETRY, disableTakeOwnership: true }
+/** Flux before 2.7 can try again only after it has uninstalled or rolled back the release. */
 const REMEDIATE = { crds: 'CreateReplace', remediation: { retries: -1 } }
-/** Tries again in place, and does not adopt the objects of another installation. */
-const RETRY = {
-  crds: 'CreateReplace',
-  strategy: { name: 'RetryOnFailure', retryInterval: '1m' },
-  disableTakeOwnership: true,
-}
 
 /** What is there before any chart: namespaces, and objects that charts look for. */
 export function prerequisiteObjects(
@@ -76,8 +78,10 @@ export function prerequisiteObjects(
 export function renderFluxObjects(
   bundle: Bundle,
   chosen: readonly SelectedComponent[],
+  isFluxOld = false,
 ): readonly KubeObject[] {
   const labels = { [BUNDLE_LABEL]: bundle.name }
+  const retry = isFluxOld ? REMEDIATE : RETRY
   const sources = new Map<string, KubeObject>()
   const spaces = new Map(chosen.map(({ component: { name, namespace } }) => [name, namespace]))
   const releases = chosen.map(({ component, dependsOn, patches, place, values }): KubeObject => {
@@ -94,7 +98,7 @@ export function renderFluxObjects(
       metadata: { name: sourceRef.name, namespace: BUNDLE_NAMESPACE, labels },
       spec: isGit ? gitSpec(place, version, chosen) : helmSpec(place),
     })
-    const again = component.stateful ? RETRY : REMEDIATE
+    const again = component.stateful ? RETRY_STATEFUL : retry
     return {
       apiVersion: 'helm.toolkit.fluxcd.io/v2',
       kind: 'HelmRelease',

@@ -6,6 +6,7 @@
 export { type Bundle, type Component, loadBundle, type Setting } from './bundle.ts'
 export * from './flux.ts'
 export * from './plan.ts'
+export { findPodProblem } from './pod-problems.ts'
 export {
   type BundleOptions,
   type SelectedComponent,

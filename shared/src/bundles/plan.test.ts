@@ -4,7 +4,6 @@ import type { KubeObject } from './flux.ts'
 import { type BundleClusterState, planBundle } from './plan.ts'
 import { selectComponents } from './select-components.ts'
 import { NO_BUNDLE_OPTIONS, readSettings, writeSettings } from './settings.ts'
-import { deriveComponentStatuses } from './status.ts'
 
 const bundle = loadBundle(
   'small',
@@ -169,31 +168,42 @@ it("reads Cozystack's answers, and its own", () => {
   })
 })
 
-it('tells the first real cause, and who only waits', () => {
-  const release = (name: string, ready: object | undefined, spec = {}): KubeObject => ({
-    apiVersion: 'helm.toolkit.fluxcd.io/v2',
-    kind: 'HelmRelease',
-    metadata: { name, namespace: 'd', labels: { 'keelson.io/bundle': 'small' } },
-    spec: { chart: { spec: { sourceRef: { kind: 'HelmRepository', name: 'db-io' } } }, ...spec },
-    status: { conditions: ready ? [{ type: 'Ready', ...ready }] : [] },
-  })
-  const source = {
-    apiVersion: 'source.toolkit.fluxcd.io/v1',
-    kind: 'HelmRepository',
-    metadata: { name: 'db-io' },
-    status: { conditions: [{ type: 'Ready', status: 'False', message: 'no such host\nmore' }] },
-  }
-  const failed = { status: 'False', message: 'HelmChart is not ready' }
-  const after = { dependsOn: [{ name: 'db', namespace: 'd' }] }
-  const found = [release('ok', { status: 'True' }), release('site', failed, after), source]
-  expect(
-    deriveComponentStatuses([...found, release('db', failed), release('new', undefined)]).map(
-      ({ component, message, state }) => [component, state, message],
-    ),
-  ).toEqual([
-    ['db', 'failed', 'no such host'],
-    ['new', 'starting', 'Flux has not reconciled it yet'],
-    ['site', 'waiting', 'for db'],
-    ['ok', 'ready', ''],
+/** A cluster to which the bundle was applied with these options. */
+function appliedWith(options: typeof wishes, status: object): BundleClusterState {
+  const { foundation, releases } = planBundle(bundle, options, withFlux)
+  const objects = [...foundation, ...releases].map((object) => ({ ...object, status }))
+  return { ...withFlux, objects }
+}
+
+const ADOPTED = { lastAttemptedRevision: '1' }
+
+it("removes a release's last value, its last dependency, and plain HTTP", () => {
+  const before = { ...wishes, mirror: 'http://m.example', values: { net: { debug: true } } }
+  const after = { ...wishes, mirror: 'm.example', disable: ['db'] }
+  const { releases, steps } = planBundle(bundle, after, appliedWith(before, ADOPTED))
+  expect(steps.filter(({ action }) => action === 'change')).toMatchObject([
+    { component: 'net', message: 'values' },
+    { component: 'site', message: 'dependsOn' },
   ])
+  expect(releases.map(({ metadata }) => metadata.name)).toEqual(
+    expect.arrayContaining(['flux-io-charts', 'net', 'site']),
+  )
+})
+
+it('corrects values with Helm until Flux has adopted the release', () => {
+  const wrong = { ...wishes, values: { flux: { registry: 'typo' }, db: { size: 2 } } }
+  const unadopted = appliedWith(wrong, {})
+  expect(outcomes(unadopted)).toEqual(['net keep', 'flux first', 'db change', 'site keep'])
+  expect(outcomes(unadopted, wrong)).toContain('flux keep')
+  expect(outcomes(appliedWith(wrong, ADOPTED))).toContain('flux change')
+})
+
+it('retries a failed release without uninstalling it, if Flux can', () => {
+  const retries = (found: BundleClusterState) => {
+    const { install, upgrade } = planBundle(bundle, wishes, found).releases.at(-1)!.spec
+    expect(upgrade).toEqual(install)
+    return [install.strategy?.name, install.remediation?.retries]
+  }
+  expect(retries(withFlux)).toEqual(['RetryOnFailure', undefined])
+  expect(retries({ ...withFlux, isFluxOld: true })).toEqual([undefined, -1])
 })

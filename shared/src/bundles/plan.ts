@@ -28,6 +28,8 @@ export interface BundleClusterState {
   }[]
   /** API groups that CRDs and extension API servers provide. */
   readonly apis: ReadonlySet<string>
+  /** Whether the cluster has a Flux before 2.7. */
+  readonly isFluxOld?: boolean
   /** What helm has installed: "namespace/name". */
   readonly installed: ReadonlySet<string>
   /** Drivers of volumes. */
@@ -72,6 +74,8 @@ export const KEELSON_COMPONENT = 'keelson'
 const FLUX = 'helm.toolkit.fluxcd.io'
 /** Drivers of volumes that the components of bundles know how to work with. */
 const STORAGE = ['csi.keelson.io', 'linstor.csi.linbit.com']
+/** Fields of a spec that are rendered only in some cases, and must be removed in the others. */
+const OPTIONAL_FIELDS = ['dependsOn', 'insecure', 'postRenderers', 'values']
 
 /** Actions that need the user's explicit consent. */
 export interface Consent {
@@ -96,7 +100,7 @@ export function planBundle(
     }),
   )
   const chosen = selectComponents(bundle, wishes, new Set(left.keys()))
-  const first = found.apis.has(FLUX) ? [] : chosen.filter(({ component }) => component.first)
+  const first = chosen.filter((one) => needsHelm(one, found, live))
   const settings: KubeObject = {
     apiVersion: 'v1',
     kind: 'ConfigMap',
@@ -107,8 +111,8 @@ export function planBundle(
     },
     data: writeSettings(bundle.name, wishes),
   }
-  const differs = (object: KubeObject) => !covers(live.get(kubeObjectKey(object)), object)
-  const releases = renderFluxObjects(bundle, chosen)
+  const differs = (object: KubeObject) => !isUpToDate(live.get(kubeObjectKey(object)), object)
+  const releases = renderFluxObjects(bundle, chosen, found.isFluxOld)
   const wanted = new Map(releases.map((release) => [kubeObjectKey(release), release]))
   const steps = chosen.map(({ component }): ComponentStep => {
     const { name, namespace, version } = component
@@ -118,7 +122,7 @@ export function planBundle(
     if (first.some((one) => one.component === component))
       return { ...step, action: 'first', message: 'with Helm, since Flux needs it' }
     if (!before || !after) return { ...step, action: 'create', message: '' }
-    if (covers(before, after)) return { ...step, action: 'keep', message: '' }
+    if (isUpToDate(before, after)) return { ...step, action: 'keep', message: '' }
     return { ...step, action: 'change', message: changesOf(before, after) }
   })
   const wished = requiredComponentNames(bundle, wishes)
@@ -138,6 +142,24 @@ export function planBundle(
       ...sparesOf(found, wanted),
     ],
   }
+}
+
+/**
+ * Helm installs the components that Flux needs. It also changes their values until Flux has adopted
+ * them, because a wrong value may be what keeps Flux from starting.
+ */
+function needsHelm(
+  { component, values }: SelectedComponent,
+  found: BundleClusterState,
+  live: ReadonlyMap<string, KubeObject>,
+): boolean {
+  const { first, name, namespace, release } = component
+  if (!first) return false
+  if (!found.apis.has(FLUX)) return true
+  const known = live.get(kubeObjectKey({ kind: 'HelmRelease', metadata: { name, namespace } }))
+  if (!known || known.status?.lastAttemptedRevision) return false
+  const isChanged = !covers(known.spec.values ?? {}, values, true)
+  return isChanged && found.installed.has(`${namespace}/${release}`)
 }
 
 /** A component's existing owner, unless that is a bundle; empty for none. */
@@ -238,6 +260,14 @@ function isOlder(version: string, least: string): boolean {
   return at >= 0 && (have[at] ?? 0) < want[at]!
 }
 
+function isUpToDate(live: KubeObject | undefined, wanted: KubeObject): boolean {
+  return covers(live, wanted) && removedFields(live, wanted).length === 0
+}
+
+function removedFields(live: KubeObject | undefined, wanted: KubeObject): readonly string[] {
+  return OPTIONAL_FIELDS.filter((key) => live?.spec?.[key] && !wanted.spec?.[key])
+}
+
 /** Whether an object is as wanted. Kubernetes adds fields, but never to values and data. */
 function covers(live: unknown, wanted: unknown, exactly = false): boolean {
   if (Array.isArray(wanted))
@@ -256,9 +286,10 @@ function covers(live: unknown, wanted: unknown, exactly = false): boolean {
 
 function changesOf(before: KubeObject, after: KubeObject): string {
   const [from, to] = [releaseChartVersion(before), releaseChartVersion(after)]
-  const others = Object.keys(after.spec).filter(
+  const changed = Object.keys(after.spec).filter(
     (key) => !covers(before.spec?.[key], after.spec[key], key === 'values'),
   )
+  const others = [...changed, ...removedFields(before, after)]
   if (from === to) return others.join(', ')
   return [`version ${from} to ${to}`, ...others.filter((key) => key !== 'chart')].join(', ')
 }

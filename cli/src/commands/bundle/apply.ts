@@ -75,7 +75,7 @@ async function change(
     })
   if (!flags.dryRun) await executeBundlePlan(session, prepared)
   await session.print(planView(prepared.plan))
-  if (flags.wait && !flags.dryRun) await awaitReady(session, prepared.kubectl)
+  if (flags.wait && !flags.dryRun) await awaitReady(session, prepared)
 }
 
 function tell({ progress }: Session, lacks: readonly MissingPrerequisite[]): void {

@@ -5,13 +5,16 @@
 import type { BundleClusterState, KubeObject } from '@keelson/shared/bundles'
 import type { Kubectl } from '../../kubectl/index.ts'
 
+const HELM_RELEASES = 'helmreleases.helm.toolkit.fluxcd.io'
 /** What Flux is given, and charts, which say why one cannot be had. */
 export const FLUX_KINDS = [
-  'helmreleases.helm.toolkit.fluxcd.io',
+  HELM_RELEASES,
   ...['helmrepositories', 'gitrepositories', 'helmcharts'].map(
     (plural) => `${plural}.source.toolkit.fluxcd.io`,
   ),
 ]
+/** This CRD came with Flux 2.7. */
+const EXTERNAL_ARTIFACTS = 'externalartifacts.source.toolkit.fluxcd.io'
 const INSTALLED = '{range .items[*]}{.metadata.namespace}/{.metadata.labels.name}{"\\n"}{end}'
 
 const linesOf = (text: string) => text.split('\n').filter((line) => line !== '')
@@ -48,14 +51,12 @@ export async function readCluster(kubectl: Kubectl): Promise<BundleClusterState>
   return {
     apis: new Set([...definitions, ...services].map((name) => name.slice(name.indexOf('.') + 1))),
     version: JSON.parse(version).serverVersion.gitVersion,
+    isFluxOld: definitions.includes(HELM_RELEASES) && !definitions.includes(EXTERNAL_ARTIFACTS),
     drivers,
-    nodes: nodes.map(({ metadata, status }) => ({
-      name: metadata.name,
-      isReady: status.conditions.some(
-        (one: { readonly type: string; readonly status: string }) =>
-          one.type === 'Ready' && one.status === 'True',
-      ),
-      system: status.nodeInfo.osImage,
+    nodes: nodes.map((node) => ({
+      name: node.metadata.name,
+      isReady: hasCondition(node, 'Ready'),
+      system: node.status.nodeInfo.osImage,
     })),
     installed: new Set(linesOf(installed)),
     objects: [...plain, ...(await readFlux(kubectl, definitions))],
@@ -70,4 +71,29 @@ export async function readFlux(
   const known = definitions ?? (await namesOf(kubectl, DEFINITIONS))
   const kinds = FLUX_KINDS.filter((kind) => known.includes(kind))
   return kinds.length === 0 ? [] : kubectl.list(kinds)
+}
+
+/** Whether the API server serves all of Flux's kinds. */
+export async function servesFlux(kubectl: Kubectl): Promise<boolean> {
+  const text = await kubectl.run('get', 'crd', ...FLUX_KINDS, '--ignore-not-found', '--output=json')
+  const definitions: readonly KubeObject[] = text === '' ? [] : JSON.parse(text).items
+  return definitions.filter((one) => hasCondition(one, 'Established')).length === FLUX_KINDS.length
+}
+
+function hasCondition({ status }: KubeObject, type: string): boolean {
+  const conditions: readonly Readonly<Record<string, string>>[] = status?.conditions ?? []
+  return conditions.some((one) => one.type === type && one.status === 'True')
+}
+
+/** The pods in the namespaces of these components. */
+export async function readPods(
+  kubectl: Kubectl,
+  components: readonly { readonly namespace: string }[],
+): Promise<readonly KubeObject[]> {
+  const pods: KubeObject[] = []
+  for (const namespace of new Set(components.map((one) => one.namespace))) {
+    const text = await kubectl.run('get', 'pods', '--namespace', namespace, '--output', 'json')
+    pods.push(...JSON.parse(text).items)
+  }
+  return pods
 }

@@ -3,42 +3,42 @@
  * ready.
  */
 import {
+  type ComponentStatus,
   deriveComponentStatuses,
+  findPodProblem,
   KEELSON_COMPONENT,
   type SelectedComponent,
 } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
+import { plural } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import type { Kubectl } from '../../kubectl/index.ts'
 import { toYaml } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { FLUX_KINDS } from './cluster.ts'
+import { FLUX_KINDS, readPods, servesFlux } from './cluster.ts'
 import { missingFromPlatform } from './platform.ts'
 import type { PreparedBundlePlan } from './prepare.ts'
 
 /** Who has the fields that bundles set. */
 const OWNER = 'keelson-bundle'
 const PATIENCE_MS = 3_600_000
+const FLUX_START_MS = 600_000
 const LOOK_MS = 2_000
+/** Each look at the components runs kubectl once for every namespace with an unready one. */
+const COMPONENTS_LOOK_MS = 5_000
 
 /** Installs and updates components, leaving unchanged ones alone. */
 export async function executeBundlePlan(
-  { progress }: Session,
+  session: Session,
   { kubectl, plan }: PreparedBundlePlan,
 ): Promise<void> {
+  const { progress } = session
   await kubectl.apply(plan.foundation, OWNER)
   for (const chosen of plan.first) {
     progress.show(`installing ${chosen.component.name} with Helm`)
     await install(kubectl, chosen)
   }
-  if (plan.first.length > 0) {
-    progress.show('waiting for Flux to start')
-    const definitions = FLUX_KINDS.map((kind) => `crd/${kind}`)
-    await kubectl.run('wait', '--for=create', '--timeout=10m', ...definitions)
-    // kubectl fails when it waits for a condition of a CRD that has none yet.
-    await kubectl.run('wait', '--for=jsonpath={.status.conditions[0].type}', ...definitions)
-    await kubectl.run('wait', '--for=condition=Established', '--timeout=1m', ...definitions)
-  }
+  if (plan.first.length > 0) await awaitFlux(session, kubectl, plan.first)
   await kubectl.apply(plan.releases, OWNER)
   progress.clear()
 }
@@ -51,6 +51,7 @@ async function install(
   const { insecure, url } = place
   const from = url.startsWith('oci:') ? [`${url}/${chart}`] : [chart, '--repo', url]
   const file = 'values.yaml'
+  const isHelm3 = (await kubectl.runOther('helm', ['version', '--short'])).startsWith('v3.')
   await kubectl.runOther(
     'helm',
     [
@@ -65,8 +66,46 @@ async function install(
       '--values',
       file,
       ...(insecure ? ['--plain-http'] : []),
+      // Helm 4 defaults to server-side apply, which rejects the null that Flux's chart renders.
+      ...(isHelm3 ? [] : ['--server-side=false']),
     ],
     { [file]: await toYaml(values) },
+  )
+}
+
+/** Waits for Flux's CRDs, and reports the pods that keep its operator from creating them. */
+async function awaitFlux(
+  { givenTimeoutMs, progress, terminal }: Session,
+  kubectl: Kubectl,
+  first: readonly SelectedComponent[],
+): Promise<void> {
+  const until = terminal.clock.now() + (givenTimeoutMs ?? FLUX_START_MS)
+  const components = first.map(({ component }) => component)
+  while (!(await servesFlux(kubectl))) {
+    const problem = findPodProblem(await readPods(kubectl, components))
+    if (problem?.isFailure) progress.warn(problem.message)
+    progress.show('waiting for Flux to start')
+    if (terminal.clock.now() >= until)
+      throw new KeelsonError('DEADLINE_EXCEEDED', 'timed out waiting for Flux to start', {
+        details: [
+          problem?.message ?? 'see kubectl get fluxinstances --all-namespaces',
+          'run "keelson bundle apply" again to continue',
+        ],
+      })
+    await sleep(terminal.clock, COMPONENTS_LOOK_MS, terminal.signal)
+  }
+}
+
+/** The status of the selected components. A disabled one may stay broken. */
+async function readProgress({ kubectl, plan }: PreparedBundlePlan): Promise<ComponentStatus[]> {
+  const flux = await kubectl.list(FLUX_KINDS)
+  const active = deriveComponentStatuses(flux).filter(
+    ({ state }) => state === 'failed' || state === 'starting',
+  )
+  const spares = plan.steps.filter(({ action }) => action === 'spare')
+  return deriveComponentStatuses([...flux, ...(await readPods(kubectl, active))]).filter(
+    ({ component, namespace }) =>
+      !spares.some((spare) => spare.component === component && spare.namespace === namespace),
   )
 }
 
@@ -74,28 +113,30 @@ async function install(
  * Waits until all components are ready, and reports each problem once while Flux retries. Throws
  * DEADLINE_EXCEEDED with the remaining problems.
  */
-export async function awaitReady(session: Session, kubectl: Kubectl): Promise<void> {
+export async function awaitReady(session: Session, prepared: PreparedBundlePlan): Promise<void> {
   const { givenTimeoutMs, progress, terminal } = session
   const until = terminal.clock.now() + (givenTimeoutMs ?? PATIENCE_MS)
   for (;;) {
-    const all = deriveComponentStatuses(await kubectl.list(FLUX_KINDS))
+    const all = await readProgress(prepared)
     const open = all.filter(({ state }) => state !== 'ready' && state !== 'suspended')
     if (open.length === 0) {
       const keelson = all.find(({ component }) => component === KEELSON_COMPONENT)
-      if (keelson?.state === 'ready') await awaitPlatform(session, kubectl, until)
+      if (keelson?.state === 'ready') await awaitPlatform(session, prepared.kubectl, until)
       return progress.clear()
     }
-    const troubles = open
-      .filter(({ state }) => state === 'failed')
-      .map(({ component, message }) => `${component}: ${message}`)
-    for (const trouble of troubles) progress.warn(trouble)
+    for (const { component, message, state } of open)
+      if (state === 'failed') progress.warn(`${component}: ${message}`)
     const next = open.find(({ state }) => state === 'starting')?.component
     progress.show(`${all.length - open.length} of ${all.length} ready${next ? `; ${next}` : ''}`)
-    if (terminal.clock.now() >= until)
-      throw new KeelsonError('DEADLINE_EXCEEDED', `${open.length} components are not ready yet`, {
-        details: troubles,
+    if (terminal.clock.now() >= until) {
+      const subject = plural(open.length, 'component is', 'components are')
+      throw new KeelsonError('DEADLINE_EXCEEDED', `${subject} not ready yet`, {
+        details: open
+          .filter(({ state }) => state !== 'waiting')
+          .map(({ component, message }) => `${component}: ${message}`),
       })
-    await sleep(terminal.clock, LOOK_MS, terminal.signal)
+    }
+    await sleep(terminal.clock, COMPONENTS_LOOK_MS, terminal.signal)
   }
 }
 

@@ -3,7 +3,7 @@ import { deriveComponentStatuses } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createKubectl } from '../../kubectl/index.ts'
 import { defineVerb } from '../../verb/index.ts'
-import { readFlux } from './cluster.ts'
+import { readFlux, readPods } from './cluster.ts'
 import { kubernetesClusterFlags } from './prepare.ts'
 import { statusView } from './views.ts'
 
@@ -15,7 +15,9 @@ export const status = defineVerb({
   examples: ['bundle status --kubeconfig admin.conf'],
   async run({ flags, session }) {
     const kubectl = createKubectl(flags.kubeconfig, session.terminal)
-    const components = deriveComponentStatuses(await readFlux(kubectl))
+    const flux = await readFlux(kubectl)
+    const pods = await readPods(kubectl, deriveComponentStatuses(flux))
+    const components = deriveComponentStatuses([...flux, ...pods])
     if (components.length === 0)
       throw new KeelsonError('NOT_FOUND', 'no bundle components are installed on the cluster')
     await session.print(statusView(components))
