@@ -3,7 +3,7 @@ kind: Bucket
 plural: buckets
 prefix: bucket-
 description: An S3-compatible object storage bucket.
-testStatus: Untested
+testStatus: Tested
 
 spec:
   locking:

@@ -3,7 +3,7 @@ kind: Ingress
 plural: ingresses
 prefix: ""
 description: An ingress controller for the tenant's apps.
-testStatus: Untested
+testStatus: Tested
 
 spec:
   replicas: { type: integer, minimum: 1, maximum: 32, default: 2, description: Number of replicas. }

@@ -3,7 +3,7 @@ kind: Monitoring
 plural: monitorings
 prefix: ""
 description: Metrics, logs and alerts for a tenant and its descendants.
-testStatus: Untested
+testStatus: Tested
 
 spec:
   host:

@@ -111,6 +111,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['psql', 'postgresql-client', ['test/kubernetes/operators']],
   ['redis-cli', 'redis-tools', ['test/kubernetes/operators']],
   ['runc', 'runc', PODS],
+  ['setcap', 'libcap2-bin', ['test/kubernetes/operators']],
   ['/usr/lib/cni/bridge', 'containernetworking-plugins', PODS],
 ]
 
