@@ -1228,6 +1228,10 @@ cleanup:
   - apiVersion: kamaji.clastix.io/v1alpha1
     kind: TenantControlPlane
     labels: { cluster.x-k8s.io/cluster-name: "${name}" }
+  # The KubeVirt provider does not wait for the VMs that it deletes.
+  - apiVersion: kubevirt.io/v1
+    kind: VirtualMachine
+    labels: { cluster.x-k8s.io/cluster-name: "${name}" }
   # The CSI driver and the load balancer controller create these without an owner.
   - apiVersion: v1
     kind: Service

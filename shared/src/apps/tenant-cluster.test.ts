@@ -153,3 +153,8 @@ it.each([
   const live = { 'group-md0': { spec: { replicas: 3 } } }
   expect(render(live, { nodeGroups: { md0: { maxReplicas } } }).patches).toMatchObject(patches)
 })
+
+it.each(['Cluster', 'TenantControlPlane', 'VirtualMachine'])('is deleted after its %s', (kind) => {
+  const labels = { 'cluster.x-k8s.io/cluster-name': 'kubernetes-a' }
+  expect(app.cleanup(INSTANCE)).toContainEqual(expect.objectContaining({ kind, labels }))
+})
