@@ -25,8 +25,9 @@ export async function installKamaji(node: TestNode): Promise<void> {
     podSecurityContext: { runAsUser: 65532 },
     replicaCount: 1,
     telemetry: { disabled: true },
-    extraArgs: ['--leader-elect=false'],
+    extraArgs: ['--leader-elect=false', '--controller-reconcile-timeout=5m'],
     resources: { limits: { cpu: '1' } },
+    startupProbe: { failureThreshold: 120 },
     livenessProbe: { timeoutSeconds: 60 },
     readinessProbe: { initialDelaySeconds: 1, timeoutSeconds: 60 },
   }
@@ -53,14 +54,22 @@ export async function installKamaji(node: TestNode): Promise<void> {
 
 /** Applies the DataStore of an Etcd app, and starts its server in place of the etcd operator. */
 export async function startDataStore(node: TestNode): Promise<void> {
+  await startEtcd(node, SPACE)
+  const etcd = APPS.find(({ kind }) => kind === 'Etcd')!
+  const store = objectsOf(etcd, 'etcd', {}).find(({ kind }) => kind === 'DataStore')!
+  await eventually(() => node.apply(store)).toEqual(undefined)
+}
+
+/** Starts the server of a namespace's Etcd app, and issues its certificates. */
+export async function startEtcd(node: TestNode, namespace: string): Promise<void> {
   const image = `${REGISTRY}/kamaji-etcd:1`
-  await addImage(node, { name: image, debian: ['etcd-server'] })
-  await node.ask('POST', '/api/v1/namespaces', { metadata: { name: SPACE } })
-  await node.kubectl('wait', '-n', SPACE, '--for=create', 'serviceaccount/default')
-  const host = `etcd-client.${SPACE}.svc`
+  await addImage(node, { name: image, debian: ['etcd-client', 'etcd-server'] })
+  await node.ask('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
+  await node.kubectl('wait', '-n', namespace, '--for=create', 'serviceaccount/default')
+  const host = `etcd-client.${namespace}.svc`
   // One self-signed certificate serves as the CA, the server and Kamaji's client.
-  await issueCertificate(node, SPACE, 'etcd-ca-tls', ['root', host])
-  const secrets = `/api/v1/namespaces/${SPACE}/secrets`
+  await issueCertificate(node, namespace, 'etcd-ca-tls', ['root', host])
+  const secrets = `/api/v1/namespaces/${namespace}/secrets`
   const { data } = (await node.ask('GET', `${secrets}/etcd-ca-tls`)).body
   await node.ask('POST', secrets, { metadata: { name: 'etcd-kamaji-tls' }, data })
   const command = [
@@ -68,12 +77,13 @@ export async function startDataStore(node: TestNode): Promise<void> {
     '--data-dir=/tmp/data',
     '--listen-client-urls=https://0.0.0.0:2379',
     `--advertise-client-urls=https://${host}:2379`,
+    '--unsafe-no-fsync',
     '--client-cert-auth',
     '--trusted-ca-file=/tls/ca.crt',
     '--cert-file=/tls/tls.crt',
     '--key-file=/tls/tls.key',
   ]
-  const metadata = { name: 'etcd-client', namespace: SPACE, labels: { app: 'etcd' } }
+  const metadata = { name: 'etcd-client', namespace, labels: { app: 'etcd' } }
   const pod = {
     containers: [
       { name: 'etcd', image, command, volumeMounts: [{ name: 'tls', mountPath: '/tls' }] },
@@ -85,7 +95,20 @@ export async function startDataStore(node: TestNode): Promise<void> {
     { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
     { apiVersion: 'v1', kind: 'Service', metadata, spec: service },
   )
-  const etcd = APPS.find(({ kind }) => kind === 'Etcd')!
-  const store = objectsOf(etcd, 'etcd', {}).find(({ kind }) => kind === 'DataStore')!
-  await eventually(() => node.apply(store)).toEqual(undefined)
+}
+
+/** Imports the images of a 1.34 control plane and of kubectl, tagged as this patch version. */
+export async function addControlPlaneImages(node: TestNode, version: string): Promise<void> {
+  for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'])
+    await addImage(node, {
+      name: `registry.k8s.io/${name}:v${version}`,
+      debian: ['libc6'],
+      files: { [`/usr/bin/${name}`]: await kubernetesProgram(name) },
+    })
+  // There are no nodes to tunnel to, so Konnectivity's container only answers its probe.
+  await addImage(node, {
+    name: 'registry.k8s.io/kas-network-proxy/proxy-server:v0.34.0',
+    script: `touch healthz; printf '#!/bin/sh\\nexec httpd -f -p 8134' >proxy-server
+      chmod +x proxy-server`,
+  })
 }

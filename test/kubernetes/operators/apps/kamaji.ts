@@ -3,11 +3,10 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { KubeObject } from '@keelson/shared/bundles'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { addImage, type TestNode } from '../../node/index.ts'
 import { APPS, objectsOf, SPACE } from '../../orders.ts'
 import { kubernetesProgram } from '../../programs.ts'
 import { lacksCharts, lacksParts } from '../supplied-parts.ts'
-import { installKamaji, startDataStore } from './kamaji-operator.ts'
+import { addControlPlaneImages, installKamaji, startDataStore } from './kamaji-operator.ts'
 import { eventually, type Tenant } from './tenant.ts'
 
 const NAME = 'kubernetes-a'
@@ -58,22 +57,6 @@ function tenantControlPlane(): object {
   }
 }
 
-async function addControlPlaneImages(node: TestNode): Promise<void> {
-  const { version } = objectOf('KamajiControlPlane').spec
-  for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'])
-    await addImage(node, {
-      name: `registry.k8s.io/${name}:v${version}`,
-      debian: ['libc6'],
-      files: { [`/usr/bin/${name}`]: await kubernetesProgram(name) },
-    })
-  // There are no nodes to tunnel to, so Konnectivity's container only answers its probe.
-  await addImage(node, {
-    name: 'registry.k8s.io/kas-network-proxy/proxy-server:v0.34.0',
-    script: `touch healthz; printf '#!/bin/sh\\nexec httpd -f -p 8134' >proxy-server
-      chmod +x proxy-server`,
-  })
-}
-
 /** Declares the tests. */
 export function kamajiTests(tenant: () => Tenant): void {
   const manage = (...args: string[]) => tenant().node.kubectl('-n', SPACE, ...args)
@@ -102,7 +85,7 @@ export function kamajiTests(tenant: () => Tenant): void {
         const { node } = tenant()
         await installKamaji(node)
         await startDataStore(node)
-        await addControlPlaneImages(node)
+        await addControlPlaneImages(node, objectOf('KamajiControlPlane').spec.version)
       })
 
       it('answers kubectl', async () => {

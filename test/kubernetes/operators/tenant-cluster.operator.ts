@@ -1,0 +1,180 @@
+/** A Kubernetes app with real Cluster API, Kamaji and KubeVirt, and an emulated worker. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { Answer } from '../api.ts'
+import { runCommand } from '../node/index.ts'
+import { kubernetesProgram } from '../programs.ts'
+import { CORE, eventually, NAMESPACE, readSecret, testApp } from './apps/tenant.ts'
+import { type Platform, startPlatform } from './kubevirt/platform.ts'
+import { dataFile } from './kubevirt/shared-disks.ts'
+import { lacksCharts, lacksParts } from './supplied-parts.ts'
+import { PROVIDERS } from './tenant-cluster/cluster-api.ts'
+import { VERSION } from './tenant-cluster/images.ts'
+import {
+  assignAddress,
+  etcdctl,
+  installManagement,
+  relaxControlPlane,
+  reportAddOnsReady,
+} from './tenant-cluster/management.ts'
+
+const TITLE = 'a tenant cluster'
+const PARTS = [
+  'cdi',
+  'kamaji',
+  'kubevirt',
+
+  'kubevirt-csi-driver',
+  ...Object.keys(PROVIDERS),
+]
+const NAME = 'kubernetes-shop'
+const WORKERS = {
+  minReplicas: 1,
+  maxReplicas: 1,
+  diskSize: '2Gi',
+  resources: { cpu: 1, memory: '2Gi' },
+  roles: ['web'],
+}
+const SPEC = {
+  version: VERSION,
+  // Debian's etcd does not send the progress notifications that WatchList needs.
+  controlPlane: { replicas: 1, apiServer: { extraArgs: ['--feature-gates=WatchList=false'] } },
+  nodeGroups: { web: WORKERS },
+  nodeHealthCheck: { nodeStartupTimeout: '1h', readyUnknownTimeout: '1h', readyFalseTimeout: '1h' },
+}
+
+let platform: Platform
+const app = testApp(() => platform, 'Kubernetes', 'shop')
+const manage = (...args: string[]): Promise<string> =>
+  platform.node.kubectl('-n', NAMESPACE, ...args)
+
+/** Runs kubectl with the kubeconfig that the tenant can read. */
+async function kubectl(args: readonly string[], input = ''): Promise<string> {
+  const { node } = platform
+  const file = join(node.directory, 'tenant-cluster.conf')
+  await writeFile(file, (await readSecret(platform, `${NAME}-admin-kubeconfig`))['admin.conf']!)
+  return node.run(await kubernetesProgram('kubectl'), [`--kubeconfig=${file}`, ...args], { input })
+}
+
+async function apply(kind: string, metadata: object, spec: object): Promise<void> {
+  const object = JSON.stringify({ apiVersion: 'v1', kind, metadata, spec })
+  await kubectl(['apply', '--server-side', '--validate=false', '--filename=-'], object)
+}
+
+async function get(path: string): Promise<Answer['body']> {
+  return JSON.parse(await kubectl(['get', '--raw', `/api/v1/${path}`]))
+}
+
+/** CoreDNS and the Konnectivity agent have no image, and their retries would slow the worker. */
+async function blockSystemPods(): Promise<void> {
+  const scope = { scopeName: 'PriorityClass', operator: 'In', values: ['system-cluster-critical'] }
+  const spec = { hard: { pods: '0' }, scopeSelector: { matchExpressions: [scope] } }
+  await apply('ResourceQuota', { name: 'test', namespace: 'kube-system' }, spec)
+  const system = '--namespace=kube-system'
+  await kubectl([
+    'wait',
+    'quota/test',
+    system,
+    '--for=jsonpath={.status.hard.pods}',
+    '--timeout=10m',
+  ])
+  await kubectl(['delete', 'pods', system, '--selector=k8s-app', '--wait=false'])
+}
+
+describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => {
+  beforeAll(async () => {
+    platform = await startPlatform()
+    // Only the first node gets the images.
+    await platform.node.ask('PATCH', '/api/v1/nodes/node-2', { spec: { unschedulable: true } })
+  }, 3_600_000)
+  beforeAll(() => installManagement(platform.node))
+  afterAll(() => platform?.[Symbol.asyncDispose]())
+
+  it('reports that its API server has no address', async () => {
+    await app.apply(SPEC, /LoadBalancer Service kubernetes-shop has no address/)
+  })
+
+  it('answers kubectl', async () => {
+    await relaxControlPlane(platform.node, NAME)
+    await assignAddress(platform.node, NAME, '10.96.0.201')
+    await manage('wait', `cluster/${NAME}`, '--for=condition=ControlPlaneReady', '--timeout=15m')
+    await eventually(() => kubectl(['get', 'services', '-A'])).toMatch(/kube-dns .* 10\.95\.0\.10/)
+    await blockSystemPods()
+  })
+
+  it('gets a worker, and becomes ready', async () => {
+    await app.reaches(/add-on cilium is not ready/)
+    expect(await kubectl(['get', 'nodes'])).toMatch(/^kubernetes-shop-web-\S+ +Ready +web /m)
+    await reportAddOnsReady(platform.node)
+    await app.reaches(/^Ready/)
+    expect(await kubectl(['get', 'pods', '-A'])).toMatch(/kubevirt-csi-\w+ +2\/2/)
+  }, 1_800_000)
+
+  it('runs a pod that writes to a Keelson volume', async () => {
+    const resources = { requests: { storage: '32Mi' } }
+    await apply(
+      'PersistentVolumeClaim',
+      { name: 'data' },
+      { accessModes: ['ReadWriteOnce'], resources },
+    )
+    const container = {
+      name: 'writer',
+      image: 'busybox',
+      imagePullPolicy: 'Never',
+      command: ['sh', '-ec', 'echo "written by $(id -u)" >/data/note; sync'],
+      volumeMounts: [{ name: 'data', mountPath: '/data' }],
+    }
+    await apply(
+      'Pod',
+      { name: 'writer' },
+      {
+        restartPolicy: 'Never',
+        securityContext: { runAsUser: 1000, fsGroup: 1000 },
+        containers: [container],
+        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }],
+      },
+    )
+    await kubectl([
+      'wait',
+      'pod/writer',
+      '--for=jsonpath={.status.phase}=Succeeded',
+      '--timeout=15m',
+    ])
+
+    const inner = await get('namespaces/default/persistentvolumeclaims/data')
+    const outer = await platform.ask(
+      'GET',
+      `${CORE}/persistentvolumeclaims/${inner.spec.volumeName}`,
+    )
+    const { body } = await platform.node.ask(
+      'GET',
+      `/api/v1/persistentvolumes/${outer.body.spec.volumeName}`,
+    )
+    const volume = platform.keelson.cluster.volumes.all().get(body.spec.csi.volumeHandle)!
+    const file = dataFile(platform.node, volume.meta!.uid)
+    expect(await runCommand('grep', ['-ao', 'written by [0-9]*', file])).toMatch('written by 1000')
+  })
+
+  it('leaves nothing after deletion', async () => {
+    const keys = (): Promise<string> => etcdctl(platform.node, 'get / --prefix --keys-only')
+    expect(await keys()).toMatch('/namespaces/default')
+    await manage('delete', 'kubernetes/shop', '--timeout=15m')
+    expect(await keys()).toBe('')
+
+    const kinds = await manage('api-resources', '--namespaced', '--verbs=list', '-oname')
+    const lasting = kinds
+      .trim()
+      .split('\n')
+      .filter((kind) => !kind.startsWith('events'))
+    await eventually(async () => platform.keelson.cluster.volumes.all().size).toEqual(0)
+    await eventually(async () => {
+      const objects = await manage(
+        'get',
+        `${lasting},clusterroles,clusterrolebindings,pv`,
+        '--show-labels',
+      )
+      return objects.split('\n').filter((line) => /shop|pvc-/.test(line))
+    }).toEqual([])
+  })
+})
