@@ -4,7 +4,7 @@ plural: kuberneteses
 prefix: kubernetes-
 shortNames: [k8s]
 description: A managed Kubernetes cluster for the tenant.
-testStatus: Simulated
+testStatus: Tested
 
 spec:
   version:

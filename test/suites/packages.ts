@@ -20,6 +20,7 @@ const OVN = ['agent/src/networks/ovn', 'agent/src/vms/metadata', 'test/machines'
 const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
 /** Tests on the Kubernetes node with real pods. */
 const PODS = ['test/kubernetes/node']
+const TENANT_CLUSTER = 'test/kubernetes/operators/tenant-cluster'
 const TALOS_GUEST = 'test/talos/guest'
 
 const COMMON_TOOLS: readonly Tool[] = [
@@ -27,7 +28,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['lsblk', 'util-linux', AGENTS],
   ['ip', 'iproute2', AGENTS],
   ['pkill', 'procps', AGENTS],
-  ['mkfs.ext4', 'e2fsprogs', ['test/e2e', WALKTHROUGHS, ...FILE_SYSTEMS]],
+  ['mkfs.ext4', 'e2fsprogs', ['test/e2e', TENANT_CLUSTER, WALKTHROUGHS, ...FILE_SYSTEMS]],
   ['as', 'binutils', ['test/machines']],
   ['mkfs.xfs', 'xfsprogs', [TALOS_GUEST, ...FILE_SYSTEMS, 'test/machines']],
   ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
@@ -76,7 +77,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ],
   ['/usr/libexec/tangd', 'tang', ['test/lab/scenarios/luks']],
   ['swtpm', 'swtpm', ['test/lab/scenarios/luks']],
-  ['sfdisk', 'fdisk', [TALOS_GUEST, 'test/lab/scenarios/autoactivation']],
+  ['sfdisk', 'fdisk', [TALOS_GUEST, TENANT_CLUSTER, 'test/lab/scenarios/autoactivation']],
   ['etcdctl', 'etcd-client', ['test/lab/scenarios/talos-etcd']],
   ['faketime', 'faketime', ['test/chaos']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],

@@ -1,6 +1,7 @@
 /** Adds what tenant clusters need to the KubeVirt platform, and stands in for the rest. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { installTools } from '../../../suites/packages.ts'
 import type { TestNode } from '../../node/index.ts'
 import { schemalessDefinition } from '../../published-kinds.ts'
 import { installKamaji, startEtcd } from '../apps/kamaji-operator.ts'
@@ -13,6 +14,7 @@ const HELM = 'helm.toolkit.fluxcd.io/v2'
 
 /** Installs Kamaji and Cluster API, and gives the tenant an etcd. */
 export async function installManagement(node: TestNode): Promise<void> {
+  installTools(['test/kubernetes/operators/tenant-cluster'])
   const disk = join(node.root, 'var/www/worker.qcow2')
   if (!existsSync(disk)) await makeWorkerDisk(disk, await workerImages())
   await addManagementImages(node)
