@@ -1,22 +1,26 @@
-/** A local chart repository that replaces all those that a bundle names. */
+/** A local mirror that replaces a bundle's Helm repositories, OCI registries and Git repository. */
+import { spawn } from 'node:child_process'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { stringify } from 'yaml'
+import { parse, stringify } from 'yaml'
 import { execute } from '../e2e/cluster.ts'
 import { temporaryDirectory } from '../programs/index.ts'
+import { createRegistry, type Registry } from './chart-registry.ts'
 import { kubernetesProgram } from './programs.ts'
 
 /** A running repository. */
 export interface ChartRepository extends AsyncDisposable {
   /** For `--mirror`. */
   readonly address: string
+  readonly registry: Registry
 }
 
-/** Serves charts: directories, or files of a chart by their path. */
+/** Serves charts: directories, or files of a chart by their path. `git` is a repository. */
 export async function startChartRepository(
   charts: readonly (string | { readonly name: string; readonly files: Record<string, string> })[],
+  git?: string,
 ): Promise<ChartRepository> {
   const temporary = await temporaryDirectory()
   const packed = join(temporary.path, 'packed')
@@ -43,7 +47,14 @@ export async function startChartRepository(
   }
   const { code, stderr } = await execute(helm, ['repo', 'index', packed], environment)
   if (code !== 0) throw new Error(stderr)
+  const registry = createRegistry()
+  const { entries } = parse(await readFile(join(packed, 'index.yaml'), 'utf8'))
+  for (const name of Object.keys(entries))
+    for (const { urls, version } of entries[name])
+      registry.add(name, version, await readFile(join(packed, urls[0])))
   const server = createServer((request, response) => {
+    if (request.url?.startsWith('/v2/')) return registry.serve(request.url, response)
+    if (git && request.url?.includes('.git/')) return serveGit(git, request, response)
     // Every address of a bundle has the same charts below it.
     const file = request.url?.split('/').at(-1) ?? ''
     readFile(join(packed, file)).then(
@@ -55,10 +66,23 @@ export async function startChartRepository(
   const { port } = server.address() as AddressInfo
   return {
     address: `http://127.0.0.1:${port}`,
+    registry,
     async [Symbol.asyncDispose]() {
       server.closeAllConnections()
       server.close()
       await temporary[Symbol.asyncDispose]()
     },
   }
+}
+
+/** Answers a clone over Git's smart HTTP protocol. */
+function serveGit(repository: string, request: IncomingMessage, response: ServerResponse): void {
+  const isListing = request.method === 'GET'
+  const type = isListing ? 'advertisement' : 'result'
+  response.setHeader('Content-Type', `application/x-git-upload-pack-${type}`)
+  if (isListing) response.write('001e# service=git-upload-pack\n0000')
+  const args = ['upload-pack', '--stateless-rpc', ...(isListing ? ['--advertise-refs'] : [])]
+  const git = spawn('git', [...args, repository], { stdio: ['pipe', 'pipe', 'inherit'] })
+  request.pipe(git.stdin).on('error', () => response.destroy())
+  git.stdout.pipe(response)
 }

@@ -81,7 +81,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['etcdctl', 'etcd-client', ['test/lab/scenarios/talos-etcd']],
   ['faketime', 'faketime', ['test/chaos']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],
-  ['socat', 'socat', ['test/lab/uml']],
+  ['socat', 'socat', ['test/kubernetes/operators/bundles', 'test/lab/uml']],
   ['gcc', 'gcc', ['test/lab/uml']],
   ['mksquashfs', 'squashfs-tools', ['test/lab/uml']],
   ['ovs-vswitchd', 'openvswitch-switch', SWITCHES],

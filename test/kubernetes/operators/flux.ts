@@ -1,113 +1,125 @@
-/** Flux's source-controller and kustomize-controller. */
-import { createHash } from 'node:crypto'
-import { mkdir } from 'node:fs/promises'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+/** The images and the chart mirror with which the test node can install Flux and cert-manager. */
 import { join } from 'node:path'
-import { gzipSync } from 'node:zlib'
-import { freePort } from '@keelson/shared/testing'
+import { type ChartRepository, startChartRepository } from '../chart-repository.ts'
 import { startContainer } from '../containers.ts'
-import type { ControlPlane } from '../control-plane.ts'
-import { publishedKinds } from '../published-kinds.ts'
+import { addImage, type ImageSpec, runCommand, type TestNode } from '../node/index.ts'
+import { CHARTS, copyChart } from './local-charts.ts'
+import { relay } from './relay.ts'
 import { suppliedPart } from './supplied-parts.ts'
 
-/** Starts both controllers, whose kinds are installed first. */
-export async function startFlux(kubernetes: ControlPlane): Promise<AsyncDisposable> {
-  const { directory, kubeconfig, kubectl } = kubernetes
-  const storage = join(directory, 'artifacts')
-  await mkdir(storage)
-  const address = `127.0.0.1:${await freePort()}`
-  const start = async (operator: 'flux-kustomize' | 'flux-source', ...flags: string[]) => {
-    await kubectl('apply', '--server-side', ...(await publishedKinds(operator)))
-    const quiet = ['--metrics-addr', '127.0.0.1:0', '--health-addr', '127.0.0.1:0']
-    return startContainer({
-      program: suppliedPart(`${operator.replace('flux-', '')}-controller`),
-      args: [...quiet, '--enable-leader-election=false', ...flags],
-      environment: { KUBECONFIG: kubeconfig, RUNTIME_NAMESPACE: 'default', HOME: directory },
-      log: join(directory, `${operator}.log`),
+/** The mirror's address in the node's network. */
+export const MIRROR = 'http://10.244.0.1:5000'
+
+const COZYSTACK_TAG = 'v1.6.2'
+const LONG_LEASE = ['--leader-election-lease-duration=2m', '--leader-election-renew-deadline=100s']
+/**
+ * Saves the 10 minutes for which a correction waits behind a failing attempt. The bundles leave it
+ * off, because it also cancels some healthy upgrades.
+ */
+const CANCEL_ATTEMPTS = '--feature-gates=CancelHealthCheckOnNewRevision=true'
+/** Images by their program in KEELSON_PARTS. Other versions in a bundle fail the test. */
+const IMAGES: Readonly<Record<string, string>> = {
+  'flux-operator': 'ghcr.io/controlplaneio-fluxcd/flux-operator:v0.50.0',
+  'source-controller': 'ghcr.io/fluxcd/source-controller:v1.8.5',
+  'helm-controller': 'ghcr.io/fluxcd/helm-controller:v1.5.5',
+  'kustomize-controller': 'ghcr.io/fluxcd/kustomize-controller:v1.8.5',
+  'notification-controller': 'ghcr.io/fluxcd/notification-controller:v1.8.4',
+  'cert-manager-controller': 'quay.io/jetstack/cert-manager-controller:v1.20.2',
+  'cert-manager-cainjector': 'quay.io/jetstack/cert-manager-cainjector:v1.20.2',
+  'cert-manager-webhook': 'quay.io/jetstack/cert-manager-webhook:v1.20.2',
+  'cert-manager-startupapicheck': 'quay.io/jetstack/cert-manager-startupapicheck:v1.20.2',
+  'redis-operator': 'ghcr.io/cozystack/cozystack/redis-operator:v1.3.0-rc1',
+}
+
+/** The files that `addBundleImages` needs in KEELSON_PARTS. */
+export const BUNDLE_PARTS: readonly string[] = [...Object.keys(IMAGES), 'flux-manifests']
+
+/** Imports the images of `distro-hosted` and of one optional component. */
+export async function addBundleImages(node: TestNode): Promise<void> {
+  for (const [part, name] of Object.entries(IMAGES)) await addImage(node, imageOf(part, name))
+}
+
+function imageOf(part: string, name: string): ImageSpec {
+  const image: ImageSpec = {
+    name,
+    files: { '/program': suppliedPart(part) },
+    // The node's API server has no WatchList.
+    env: { KUBE_FEATURE_WatchListClient: 'false' },
+    entrypoint: ['/program', ...(name.includes('fluxcd/') ? LONG_LEASE : [])],
+    user: 65532,
+  }
+  if (part === 'helm-controller')
+    return { ...image, entrypoint: ['/program', ...LONG_LEASE, CANCEL_ATTEMPTS] }
+  if (part !== 'flux-operator') return image
+  // The operator expects FIPS mode and two files of its official image.
+  return {
+    ...image,
+    files: { ...image.files, '/data/flux': suppliedPart('flux-manifests') },
+    env: { ...image.env, GODEBUG: 'fips140=on' },
+    script: `mkdir data/flux-images && echo v2.8.8 >data/flux-images/VERSION
+      (echo ID=distroless && echo VERSION_ID=12) >etc/os-release`,
+  }
+}
+
+/** Gives liveness probes 30 s, so that a busy machine does not restart pods. */
+export async function relaxLivenessProbes(node: TestNode): Promise<void> {
+  const apiVersion = 'admissionregistration.k8s.io/v1beta1'
+  const metadata = { name: 'slow-probes' }
+  const rule = { operations: ['CREATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] }
+  const expression = `Object{spec: Object.spec{
+    containers: object.spec.containers.map(one, has(one.livenessProbe), Object.spec.containers{
+      name: one.name,
+      livenessProbe: Object.spec.containers.livenessProbe{periodSeconds: 30, timeoutSeconds: 30}
     })
+  }}`
+  const spec = {
+    matchConstraints: { resourceRules: [rule] },
+    reinvocationPolicy: 'Never',
+    mutations: [{ patchType: 'ApplyConfiguration', applyConfiguration: { expression } }],
   }
-  const places = ['--storage-path', storage, '--storage-addr', address]
-  const controllers = [
-    await start('flux-source', ...places, '--storage-adv-addr', address),
-    await start('flux-kustomize'),
-  ]
-  return {
-    async [Symbol.asyncDispose]() {
-      await Promise.all(controllers.map((controller) => controller.stop()))
-    },
-  }
+  const binding = { policyName: metadata.name }
+  await node.apply(
+    { apiVersion, kind: 'MutatingAdmissionPolicy', metadata, spec },
+    { apiVersion, kind: 'MutatingAdmissionPolicyBinding', metadata, spec: binding },
+  )
 }
 
-/** A registry with one file as an artifact; its address for an OCIRepository, with the tag "v1". */
-export async function startRegistry(text: string): Promise<AsyncDisposable & { address: string }> {
-  const blobs = new Map<string, Buffer>()
-  const add = (content: Buffer, mediaType: string) => {
-    const digest = `sha256:${createHash('sha256').update(content).digest('hex')}`
-    blobs.set(digest, content)
-    return { mediaType, digest, size: content.length }
-  }
-  const type = 'application/vnd.oci.image.manifest.v1+json'
-  const manifest = add(
-    Buffer.from(
-      JSON.stringify({
-        schemaVersion: 2,
-        mediaType: type,
-        config: add(Buffer.from('{}'), 'application/vnd.cncf.flux.config.v1+json'),
-        layers: [
-          add(
-            gzipSync(archiveOf('platform.yaml', text)),
-            'application/vnd.cncf.flux.content.v1.tar+gzip',
-          ),
-        ],
-      }),
-    ),
-    type,
-  )
-  const server = createServer(({ method, url = '' }, response) => {
-    const name = url.slice(url.lastIndexOf('/') + 1)
-    const content = blobs.get(name === 'v1' ? manifest.digest : name)
-    if (url === '/v2/') return response.end('{}')
-    if (!content) return response.writeHead(404).end()
-    const digest = name === 'v1' ? manifest.digest : name
-    response.setHeader(
-      'Content-Type',
-      digest === manifest.digest ? type : 'application/octet-stream',
-    )
-    response.setHeader('Docker-Content-Digest', digest)
-    response.setHeader('Content-Length', content.length)
-    return response.end(method === 'HEAD' ? undefined : content)
+/** Serves Keelson's chart, the named ones and Cozystack's Git repository at MIRROR. */
+export async function startMirror(
+  node: TestNode,
+  names: readonly string[],
+  resources: AsyncDisposableStack,
+): Promise<ChartRepository> {
+  const { directory, root } = node
+  const charts = await Promise.all(names.map((name) => copyChart(name, directory)))
+  charts.push(join(import.meta.dirname, '../../../deploy/kubernetes'))
+  const mirror = resources.use(await startChartRepository(charts, await commitCharts(directory)))
+  // A Unix socket is reachable from both networks.
+  const path = join(directory, 'mirror.sock')
+  const outside = relay({ path }, { host: '127.0.0.1', port: Number(new URL(mirror.address).port) })
+  resources.defer(() => void outside.close())
+  const { hostname, port } = new URL(MIRROR)
+  const listen = `TCP-LISTEN:${port},bind=${hostname},fork,reuseaddr`
+  const inside = startContainer({
+    program: join(import.meta.dirname, '../node/ctl'),
+    args: [root, 'net', 'socat', listen, `UNIX-CONNECT:${path}`],
+    environment: {},
+    log: join(directory, 'mirror.log'),
   })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  return {
-    address: `oci://127.0.0.1:${(server.address() as AddressInfo).port}/platform`,
-    async [Symbol.asyncDispose]() {
-      server.closeAllConnections()
-      server.close()
-    },
-  }
+  resources.defer(() => inside.stop())
+  return mirror
 }
 
-/** A tar archive with one file. */
-function archiveOf(name: string, text: string): Buffer {
-  const content = Buffer.from(text)
-  const header = Buffer.alloc(512)
-  const octal = (value: number, width: number) => `${value.toString(8).padStart(width - 1, '0')}\0`
-  header.write(name, 0)
-  header.write(octal(0o644, 8), 100)
-  header.write(octal(0, 8), 108)
-  header.write(octal(0, 8), 116)
-  header.write(octal(content.length, 12), 124)
-  header.write(octal(0, 12), 136)
-  header.write('        0', 148)
-  header.write('ustar\0' + '00', 257)
-  header.write(
-    octal(
-      header.reduce((sum, byte) => sum + byte, 0),
-      7,
-    ),
-    148,
-  )
-  const rest = Buffer.alloc((512 - (content.length % 512)) % 512)
-  return Buffer.concat([header, content, rest, Buffer.alloc(1024)])
+/** Creates a Git repository with the packages of KEELSON_CHARTS, which need not be a clone. */
+async function commitCharts(parent: string): Promise<string> {
+  const repository = join(parent, 'cozystack.git')
+  const env = { GIT_DIR: repository, GIT_WORK_TREE: '.' }
+  const git = (...args: readonly string[]) => runCommand('git', args, { cwd: CHARTS, env })
+  await git('init')
+  await git('config', 'pack.window', '0')
+  await git('config', 'core.compression', '1')
+  await git('add', '--force', 'packages')
+  await git('-c', 'user.name=test', '-c', 'user.email=test@example.org', 'commit', '-qm', 'charts')
+  await git('tag', COZYSTACK_TAG)
+  return repository
 }
