@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http'
 
 /** Artifacts are found by the last part of their repository's name. */
 export interface Registry {
-  /** Adds a gzipped tar archive in the format of a Helm chart, which an OCIRepository also reads. */
+  /** Adds a gzipped tar archive as a Helm chart, which an OCIRepository also reads. */
   add(name: string, version: string, archive: Buffer): void
   /** Answers a request for a path below /v2/. */
   serve(path: string, response: ServerResponse): void
