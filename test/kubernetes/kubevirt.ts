@@ -1,5 +1,5 @@
 /**
- * A fake of KubeVirt and CDI, which need nodes with KVM. It accepts objects that match their
+ * A fake of KubeVirt and CDI, which are too slow for CI. It accepts objects that match their
  * published types and reports the status that they would. No guest runs, and no image is fetched.
  * Its behavior follows the source of KubeVirt 1.8.4, whose files under pkg/ the comments name, and
  * the recordings of operators/kubevirt.operator.ts.
@@ -19,7 +19,8 @@ const PAUSE_MS = 300
 /** Kubernetes knows whole seconds. */
 const now = () => new Date().toISOString().replace(/\.\d+/, '')
 
-function recording(name: string): Any {
+/** What the real KubeVirt or CDI answered. */
+export function recording(name: string): Any {
   return parse(readFileSync(join(import.meta.dirname, `kubevirt-recordings/${name}.yaml`), 'utf8'))
 }
 
@@ -92,7 +93,11 @@ async function refuseWhere(
 
 /** Whether a field differs that is not live-updatable (virt-controller/watch/vm/vm.go). */
 function requiresRestart(template: Any, running: Any): boolean {
-  const fixed = ({ domain, volumes = [] }: Any) => [volumes, domain.cpu?.cores, domain.firmware]
+  const fixed = ({ domain, volumes = [] }: Any) => [
+    volumes.filter((one: Any) => !one.persistentVolumeClaim?.hotpluggable),
+    domain.cpu?.cores,
+    domain.firmware,
+  ]
   return !isDeepStrictEqual(fixed(template), fixed(running))
 }
 
@@ -218,7 +223,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
       spec: filling.spec.pvc,
     })
     const path = pathOf(filling, 'datavolumes', '/apis/cdi.kubevirt.io/v1beta1')
-    await change(`${path}/status`, { status: { phase: 'Succeeded', progress: '100.0%' } })
+    await change(`${path}/status`, { status: recording('imported') })
   }
 
   let isStopped = false

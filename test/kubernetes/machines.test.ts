@@ -7,12 +7,13 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { askerOf, liveItsLife } from '../machines/life.ts'
-import { type Program, start, until } from '../programs/index.ts'
-import { type Driver, register, startDriver } from './driver.ts'
-import { installKubeVirt, installWebhooks, playKubeVirt, virtctl } from './kubevirt.ts'
+import { type Program, until } from '../programs/index.ts'
+import { type Driver, startDriver } from './driver.ts'
+import { installKubeVirt, installWebhooks, playKubeVirt, recording, virtctl } from './kubevirt.ts'
+import { serveHotplug } from './kubevirt-hotplug.ts'
 import { moduleDirectory } from './published-kinds.ts'
+import { HOSTS, startSimulatedHosts } from './simulated-hosts.ts'
 
-const HOSTS = ['sim-a-01', 'sim-b-01', 'sim-c-01']
 const SPACE = 'tenant-test'
 const IN = ['--namespace', SPACE]
 const APPS = 'apps.cozystack.io'
@@ -20,35 +21,14 @@ const SWITCH_LABEL = 'csi.keelson.io/open-vswitch'
 
 let driver: Driver
 let hosts: Program
-let kubevirt: AsyncDisposable
+const fakes = new AsyncDisposableStack()
 
 const kubectl = (...args: string[]) => driver.kubernetes.kubectl(...args)
 const keelson = (...args: string[]) => driver.keelson.keelson(...args)
 
 beforeAll(async () => {
   driver = await startDriver()
-  const { directory, port } = driver.keelson
-  hosts = start('keelson-sim-agent', [
-    'run',
-    '--data',
-    join(directory, 'hosts'),
-    '--server',
-    `127.0.0.1:${port}`,
-    '--ephemeral',
-    '--join-token-file',
-    join(directory, 'token'),
-    '--count',
-    '3',
-    '--log-level',
-    'error',
-  ])
-  for (const name of HOSTS) {
-    const place = ['--node', name, '--kind', 'FILE_THIN', '--path', '/pool']
-    const make = async () =>
-      (await keelson('pool', 'create', 'fast', ...place)).code === 0 || undefined
-    await until(name, make)
-    await register(driver.kubernetes, name)
-  }
+  hosts = await startSimulatedHosts(driver)
   await kubectl('create', 'namespace', SPACE)
   await kubectl('create', 'namespace', 'cozy-public')
   const client = 'github.com/k8snetworkplumbingwg/network-attachment-definition-client@v1.7.7'
@@ -57,7 +37,7 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await kubevirt?.[Symbol.asyncDispose]()
+  await fakes.disposeAsync()
   await hosts?.stop()
   await driver?.[Symbol.asyncDispose]()
 })
@@ -163,7 +143,8 @@ it('places a machine with its disks, and says that nobody can start it', async (
 
 it('lets KubeVirt run it as soon as there is one', async () => {
   await installKubeVirt(driver.kubernetes)
-  kubevirt = playKubeVirt(driver.kubernetes)
+  fakes.use(playKubeVirt(driver.kubernetes))
+  fakes.use(await serveHotplug(driver.kubernetes))
   await installWebhooks(driver.kubernetes, 'vm-instance-picky')
   const host = await shows(/^sim-/, ...statusOf('web', 'host'))
   await shows(/^web +Running +True +sim-\S+ +10\.0\.0\.7 /m, 'get', 'vminstances', ...IN)
@@ -256,7 +237,7 @@ it("shows KubeVirt's refusals and a paused guest in the VMInstance", async () =>
   await applied('VMInstance', 'picky', { instanceType: 'u1.nano' })
   await shows(/refuses the change.*"status":"True"/, ...statusOf('picky', READY))
   await stopAndStart('vm-instance-picky', record)
-  const conditions = [{ type: 'Paused', status: 'True', reason: 'PausedIOError' }]
+  const conditions = [recording('io-error')]
   const patch = ['--type=merge', '--patch', JSON.stringify({ status: { conditions } })]
   await kubectl('patch', 'virtualmachineinstance/vm-instance-picky', ...IN, ...patch)
   await shows(/I\/O error.*"reason":"Paused","status":"False"/, ...statusOf('picky', READY))
@@ -303,6 +284,28 @@ it('copies a disk, and says which image is missing', async () => {
   await shows(/^copy +2Gi +replicated +True /m, 'get', 'vmdisks', ...IN)
   await applied('VMDisk', 'lost', { source: { image: { name: 'nothing' } } })
   await shows(/there is no image "nothing"/, 'get', 'vmdisks', 'lost', ...IN, '-o', 'wide')
+})
+
+it('hotplugs the copy of a Keelson volume, and unplugs it', async () => {
+  await askerOf(keelson)('volume create old --tenant test --size 1GiB --replicas 2')
+  await applied('VMDisk', 'extra', { source: { volume: { name: 'old' } }, storage: '1Gi' })
+  const hotplugged = 'volumes[?(@.persistentVolumeClaim.hotpluggable)].name'
+  const vm = ['get', 'virtualmachines.kubevirt.io/vm-instance-web', ...IN]
+  for (const added of [['extra'], []]) {
+    const spec = { disks: ['root', 'data', ...added].map((name) => ({ name })) }
+    await kubectl('patch', 'vminstance/web', ...IN, '--type=merge', '-p', JSON.stringify({ spec }))
+    const expected = added[0] ? /^disk-extra$/ : /^$/
+    await shows(expected, ...vm, `-o=jsonpath={.spec.template.spec.${hotplugged}}`)
+    await shows(
+      expected,
+      'get',
+      'virtualmachineinstance/vm-instance-web',
+      ...IN,
+      `-o=jsonpath={.spec.${hotplugged}}`,
+    )
+    await shows(/^$/, ...statusOf('web', `${READY}.message`))
+  }
+  expect(await keelson('volume', 'delete', 'old')).toMatchObject({ code: 0 })
 })
 
 it('runs machines that were made without Kubernetes, too', async () => {
@@ -401,7 +404,7 @@ it('plugs machines into networks of Keelson, and never beside another OVN by acc
 })
 
 it('migrates machines off a host that is drained, also with a pending restart', async () => {
-  const edit = ['--type=merge', '--patch', '{"spec":{"instanceType":"u1.2xmedium"}}']
+  const edit = ['--type=merge', '--patch', '{"spec":{"cloudInitSeed":"again"}}']
   await kubectl('patch', 'vminstance/web', ...IN, ...edit)
   await shows(/pending changes take effect at the next start/, ...statusOf('web', READY))
   const place = ['get', 'vminstance', 'web', ...IN, '-o', 'jsonpath={.status.host}']
