@@ -39,7 +39,7 @@ beforeEach(() => {
     machines: {
       createVirtualMachine: async (request) => answer(request),
       updateVirtualMachine: async (request) => answer(request),
-      moveVirtualMachine: async (request) => ({ ...answer(request), operation: '' }),
+      moveVirtualMachine: async (request) => ({ ...answer(request), operation: '', warnings: [] }),
       getVirtualMachine: async () => ({ virtualMachine: sampleVm() }),
       async deleteVirtualMachine(request) {
         asked.push({ ...request })
@@ -379,6 +379,7 @@ describe('the other verbs', () => {
         virtualMachine: vm,
         operation: 'op-1',
         placementReport: undefined,
+        warnings: [],
       }),
       getVirtualMachine: async () => ({
         virtualMachine: sampleVm('web', { status: { node: 'n2' } }),
