@@ -306,6 +306,8 @@ it('hotplugs the copy of a Keelson volume, and unplugs it', async () => {
     await shows(/^$/, ...statusOf('web', `${READY}.message`))
   }
   expect(await keelson('volume', 'delete', 'old')).toMatchObject({ code: 0 })
+  // Its tiebreaker has no other node to go to, and could block the drain below.
+  await kubectl('delete', 'vmdisk/extra', ...IN)
 })
 
 it('runs machines that were made without Kubernetes, too', async () => {
