@@ -1,4 +1,5 @@
 /** The real virsh, with the driver that libvirt has for tests. */
+import { execFileSync } from 'node:child_process'
 import { systemClock } from '@keelson/shared/runtime'
 import { expect, it, onTestFinished } from 'vitest'
 import { openVirsh, type VirshCommand } from './virsh.ts'
@@ -30,6 +31,16 @@ it('names the package to install when libvirt finds no UEFI firmware', async () 
   await expect(open()(failing)).rejects.toMatchObject({
     message: 'the node has no suitable UEFI firmware',
     details: ['on the node: apt-get install ovmf', failing[2]],
+  })
+})
+
+it('reports a lost connection when virsh dies without a message', async () => {
+  const run = open()
+  await run(['list'])
+  execFileSync('pkill', ['-PIPE', '--parent', String(process.pid), '--exact', 'virsh'])
+  await expect(run(['list'])).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+    message: 'lost the connection to libvirt: virsh was ended by SIGPIPE',
   })
 })
 

@@ -68,7 +68,9 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
         .catch((error) => {
           dialogue.end()
           if (!isCode(error, 'UNAVAILABLE')) throw error
-          throw new KeelsonError('UNAVAILABLE', wordsOf(error.details) || error.message)
+          // virsh dies of SIGPIPE, without a message, if it writes to a daemon that has just exited.
+          const cause = wordsOf(error.details) || `lost the connection to libvirt: ${error.message}`
+          throw new KeelsonError('UNAVAILABLE', cause)
         })
       const complaints = stderr.split('\n').filter((line) => !line.includes(OVER))
       const failure = failureOf(complaints)
