@@ -195,6 +195,13 @@ describe('a VM with unreplicated disks', () => {
     expect(resultOf(cluster, operation)).toMatch(/^Succeeded/)
   })
 
+  it('does not suggest a restart when no node can take the disks', async () => {
+    const { attempt } = await unreplicated('volume create w --pool q', 'vm create web --volumes w')
+    const refusal = attempt('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
+    expect(refusal?.message).toMatch(/cannot be migrated live to \w+: /)
+    expect(refusal?.details).toEqual([])
+  })
+
   it('keeps a disk that is being copied when the migration is cancelled', async () => {
     const cluster = await unreplicated(VM)
     const move = { name: 'web', toNode: 'b' }

@@ -133,14 +133,10 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
     )
   if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
   const unfit = isRun && !obstacle ? incompatibleMigrationTargets(state, vm) : NONE
-  const placement = placeElsewhere(state, vm, {
-    allowRestart,
-    dryRun,
-    isFailover: isEnded,
-    toNode,
-    unfit,
-  })
+  const placement = placeElsewhere(state, vm, { dryRun, isFailover: isEnded, toNode, unfit })
   if (placement.node === '') throw notPlaceable(placement.report)
+  const problem = unfit.get(placement.node)
+  if (problem !== undefined && !allowRestart) refuseLive(name, ` to ${placement.node}: ${problem}`)
   const way = `from ${node} to ${placement.node}`
   if (!isRun) {
     if (isOutvoted) noteOutvoted(draft, vm)
@@ -173,8 +169,11 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
   if (why !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${why}`)
   const unfit = new Map(incompatibleMigrationTargets(state, vm))
   for (let attempt = 1; ; attempt++) {
-    const placement = placeElsewhere(state, unbound, { allowRestart: false, dryRun, toNode, unfit })
+    const placement = placeElsewhere(state, unbound, { dryRun, toNode, unfit })
     if (placement.node === '') throw notPlaceable(placement.report)
+    const problem = unfit.get(placement.node)
+    if (problem !== undefined)
+      refuseVm(asked.name, `cannot be migrated live to ${placement.node}: ${problem}`)
     let notes: readonly string[]
     try {
       notes = describeSnapshotsLeftBy(state, planDiskMoves(state, stamp, vm, placement.node))
@@ -229,12 +228,11 @@ function placeElsewhere(
   state: StateView,
   vm: VirtualMachine,
   {
-    allowRestart,
     dryRun,
     isFailover = false,
     toNode,
     unfit,
-  }: Required<Pick<Asked, 'allowRestart' | 'dryRun' | 'toNode'>> & {
+  }: Required<Pick<Asked, 'dryRun' | 'toNode'>> & {
     readonly isFailover?: boolean
     /** Nodes that cannot accept the live migration, with the reason. */
     readonly unfit: ReadonlyMap<string, string>
@@ -248,11 +246,8 @@ function placeElsewhere(
   }
   const live = place(unfit.keys())
   if (unfit.size === 0 || (live.node !== '' && !unfit.has(live.node))) return live
-  const any = place([])
   // One of the others may have been needed as its standby only.
-  const why = unfit.get(any.node)
-  if (why !== undefined && !allowRestart) refuseLive(vm.meta.name, ` to ${any.node}: ${why}`)
-  return any
+  return place([])
 }
 
 /** Reports the guarantees that a placement weakens, along with its report. */
