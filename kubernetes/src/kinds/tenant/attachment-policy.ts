@@ -32,6 +32,32 @@ const FOREIGN_SUBNETS = `variables.changed.filter(key,
   key != ${VALUE} + '.' + request.namespace + '.${SWITCH}' &&
   !(${VALUE} in namespaceObject.metadata.?annotations[?'${SWITCH}'].orValue('').split(',')))`
 
+/** Kube-OVN's annotations that let a pod use other addresses, ports or gateways. */
+const PRIVILEGED = [
+  'aaps',
+  'allocated',
+  'bgp',
+  'eip',
+  'layer2_forward',
+  'north_gateway',
+  'port_security',
+  'port_vips',
+  'security_groups',
+  'snat',
+  'vip',
+  'vpc_nat_gw',
+]
+
+/**
+ * A tenant may relax port security in its own VPCs. Elsewhere, the bundle's webhook turns it on, or
+ * copies the setting of the namespace.
+ */
+const PRIVILEGED_KEYS = `variables.changed.filter(key,
+  key.matches('(^|[.])ovn[.]kubernetes[.]io/(${PRIVILEGED.join('|')})$') &&
+  !key.matches('[.]' + request.namespace + '[.]ovn[.]kubernetes[.]io/(port_|layer2_)') &&
+  !(key.endsWith('/port_security') &&
+    ${VALUE} in ['true', namespaceObject.metadata.?annotations[?key].orValue('true')]))`
+
 /** True for Kube-OVN itself and for cluster administrators. */
 const MANAGES_SUBNETS =
   "authorizer.group('kubeovn.io').resource('subnets').check('update').allowed()"
@@ -59,6 +85,7 @@ export const ATTACHMENT_POLICY: readonly InstallManifest[] = admissionPolicy(
     variables: [
       { name: 'changed', expression: CHANGED_KEYS },
       { name: 'foreign', expression: `${FOREIGN_ATTACHMENTS} + ${FOREIGN_SUBNETS}` },
+      { name: 'privileged', expression: PRIVILEGED_KEYS },
     ],
     validations: [
       {
@@ -66,6 +93,11 @@ export const ATTACHMENT_POLICY: readonly InstallManifest[] = admissionPolicy(
         messageExpression:
           "'annotation ' + string(variables.foreign[0]) + ' must name networks of ' + " +
           "request.namespace + ': to reach another tenant, peer the two VirtualPrivateClouds'",
+      },
+      {
+        expression: `size(variables.privileged) == 0 || ${MANAGES_SUBNETS}`,
+        messageExpression:
+          "'only a cluster administrator can set annotation ' + string(variables.privileged[0])",
       },
     ],
   },
