@@ -215,6 +215,7 @@ monitoring:
 show:
   version: ${oldest.?version.orValue(spec.version)}
   storage: ${spec.replicas} × ${oldest.?storage.?size.orValue(spec.size)}
+  neededBy: '${hasStore ? live.dataStore.?status.?usedBy.orValue([]).join(", ") : ""}'
   services: ["${name}-client"]
 
 example:

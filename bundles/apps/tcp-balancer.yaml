@@ -54,7 +54,14 @@ spec:
   whitelist:
     description: Allowed client networks such as 192.0.2.0/24.
     maxItems: 100
-    items: { type: string, maxLength: 49, pattern: "^[0-9A-Fa-f.:/]+$" }
+    items:
+      type: string
+      maxLength: 49
+      pattern: "^[0-9A-Fa-f.:/]+$"
+      # HAProxy also takes a dotted netmask.
+      x-kubernetes-validations:
+        - rule: isIP(self) || isCIDR(self) || self.matches('^[0-9.]+/255([.][0-9]+){3}$')
+          message: must be an IP address or a CIDR
 rules:
   - rule: "!self.whitelistHTTP || self.whitelist.size() > 0"
     message: with whitelistHTTP and an empty whitelist nobody could connect

@@ -31,6 +31,12 @@ async function create(path: string, object: object): Promise<void> {
   await until(path, async () => (await ask('POST', path, object)).status === 201 || undefined)
 }
 
+async function createClusterKind(apiVersion: string, kind: string): Promise<void> {
+  const definition = schemalessDefinition(apiVersion, kind)
+  const spec = { ...definition.spec, scope: 'Cluster' }
+  await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', { ...definition, spec })
+}
+
 /** Creates or patches objects. kubectl would make the server build its whole OpenAPI document. */
 async function put(...objects: readonly KubeObject[]): Promise<void> {
   const { ask } = driver.kubernetes
@@ -215,10 +221,66 @@ it("keeps a tenant's pods out of other tenants' networks", async () => {
   ] as const)
     await expect.poll(() => admit(key, value)).toContain(`${key} must name networks of tenant-root`)
   for (const [key, value] of [
+    ['ovn.kubernetes.io/port_security', 'false'],
+    ['ovn.kubernetes.io/port_security', ''],
+    ['ovn.kubernetes.io/port_vips', '10.244.0.1'],
+    ['shared.default.ovn.kubernetes.io/layer2_forward', 'true'],
+  ] as const)
+    expect(await admit(key, value)).toContain(`administrator can set annotation ${key}`)
+  for (const [key, value] of [
+    ['ovn.kubernetes.io/port_security', 'true'],
+    ['subnet-1.tenant-root.ovn.kubernetes.io/port_security', 'false'],
     [networks, 'tenant-lan, tenant-root/lan, default/shared'],
     [networks, '[{"name":"tenant-lan","namespace":"tenant-root","ips":["10.1.0.2/24"]}]'],
     [subnet, 'subnet-1'],
     ['note', 'tenant-bank/lan'],
   ] as const)
     expect(await admit(key, value)).toBe('admitted')
+})
+
+it('refuses to delete an Etcd that holds the data of a cluster', async () => {
+  const { ask } = driver.kubernetes
+  const kamaji = 'kamaji.clastix.io/v1alpha1'
+  await createClusterKind(kamaji, 'DataStore')
+  await put(app('Tenant', 'root', { etcd: true }))
+  const etcd = `/apis/${APPS}/namespaces/tenant-root/etcds/etcd`
+  const use = async (...usedBy: string[]) =>
+    (await ask('PATCH', `/apis/${kamaji}/datastores/tenant-root`, { status: { usedBy } })).status
+  const refusal = async (options = '') =>
+    (await ask('DELETE', `${etcd}?dryRun=All${options}`)).body.message
+  await expect.poll(() => use('tenant-a/kubernetes-shop')).toBe(200)
+  await expect.poll(() => refusal()).toContain('it holds the data of tenant-a/kubernetes-shop')
+  expect(await refusal('&propagationPolicy=Orphan')).toBeUndefined()
+  await use()
+  await expect.poll(() => refusal()).toBeUndefined()
+})
+
+it("keeps a SeaweedFS from releasing another one's bucket", async () => {
+  const cosi = 'objectstorage.k8s.io/v1alpha1'
+  await createClusterKind(cosi, 'Bucket')
+  await create(`/apis/${cosi}/buckets`, {
+    apiVersion: cosi,
+    kind: 'Bucket',
+    metadata: { name: 'photos', finalizers: ['cosi.objectstorage.k8s.io/bucket-protection'] },
+    spec: { driverName: 'tenant-a-b.seaweedfs.objectstorage.k8s.io' },
+  })
+  const release = (namespace: string) =>
+    driver.kubernetes.kubectl(
+      'patch',
+      'buckets.objectstorage.k8s.io/photos',
+      '--type=merge',
+      '--patch={"metadata":{"finalizers":null}}',
+      `--as=system:serviceaccount:${namespace}:seaweedfs-buckets`,
+      '--as-group=system:masters',
+    )
+  await expect(release('tenant-a')).rejects.toThrow("belongs to another tenant's SeaweedFS")
+  expect(await release('tenant-a-b')).toContain('patched')
+})
+
+it("refuses a malformed network in a TCPBalancer's whitelist", async () => {
+  const path = `/apis/${APPS}/namespaces/tenant-root/tcpbalancers?dryRun=All`
+  const refusal = async (...whitelist: string[]) =>
+    (await driver.kubernetes.ask('POST', path, app('TCPBalancer', 'a', { whitelist }))).body.message
+  await expect.poll(() => refusal('192.0.2.0/33')).toContain('must be an IP address or a CIDR')
+  expect(await refusal('192.0.2.1/24', '192.0.2.0/255.255.255.0', '::1')).toBeUndefined()
 })

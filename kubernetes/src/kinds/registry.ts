@@ -1,7 +1,7 @@
 /** Creates all the controllers that keelson-kubernetes runs. */
 import type { App as ManagedApp } from '@keelson/shared/apps'
 import type { Controller } from '../controllers/index.ts'
-import { createCustomAppController, MANAGED_APPS, managedApp } from './app/index.ts'
+import { APP_POLICIES, createCustomAppController, MANAGED_APPS, managedApp } from './app/index.ts'
 import {
   APPS_GROUP,
   createGroupControllers,
@@ -67,6 +67,7 @@ export function createAllControllers(
   return [
     createInstallController(
       [...PUBLISHED.map(({ definition }) => definition), MANAGED_APPS],
+      APP_POLICIES,
       version,
       world,
     ),

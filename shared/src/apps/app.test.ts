@@ -125,6 +125,7 @@ it('begins with the backups of another, and says when the last one was made', ()
   const { glance, objects } = postgres.render(instanceOf(postgres, { spec, live }))
   expect(glance).toEqual({
     lastBackup: '2030-01-31T02:00:00Z',
+    neededBy: '',
     storage: '2 × 10Gi',
     version: '',
   })

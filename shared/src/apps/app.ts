@@ -67,8 +67,8 @@ export interface Rendered {
   readonly glance: Readonly<Record<AppRuntimeSummary, string>>
 }
 
-/** What runs, what disks were asked for, and the time of the last backup that is whole. */
-export type AppRuntimeSummary = 'lastBackup' | 'storage' | 'version'
+/** The status fields that a definition gives as text. */
+export type AppRuntimeSummary = 'lastBackup' | 'neededBy' | 'storage' | 'version'
 
 /** The objects of one kind in the app's namespace that have all these labels. */
 export interface Selection extends Pick<AppObject, 'apiVersion' | 'kind'> {
@@ -241,7 +241,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
             Record<'secrets' | 'services', readonly string[]> & Record<AppRuntimeSummary, string>
           >
         >
-        const { lastBackup = '', secrets = [], storage = '', version = '' } = shown
+        const { lastBackup = '', neededBy = '', secrets = [], storage = '', version = '' } = shown
         const section = monitoring(variables) as Monitoring | undefined
         const all = [...made, ...standardObjects(kind, instance, secrets, section)]
         const users = usersOf(instance)
@@ -267,7 +267,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
           users,
           secrets,
           services: shown.services ?? [],
-          glance: { lastBackup, storage, version },
+          glance: { lastBackup, neededBy, storage, version },
         }
       }),
   }

@@ -20,14 +20,7 @@ import {
 } from './tenant-cluster/management.ts'
 
 const TITLE = 'a tenant cluster'
-const PARTS = [
-  'cdi',
-  'kamaji',
-  'kubevirt',
-
-  'kubevirt-csi-driver',
-  ...Object.keys(PROVIDERS),
-]
+const PARTS = ['cdi', 'kamaji', 'kubevirt', 'kubevirt-csi-driver', ...Object.keys(PROVIDERS)]
 const NAME = 'kubernetes-shop'
 const WORKERS = {
   minReplicas: 1,
@@ -159,8 +152,11 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
   it('leaves nothing after deletion', async () => {
     const keys = (): Promise<string> => etcdctl(platform.node, 'get / --prefix --keys-only')
     expect(await keys()).toMatch('/namespaces/default')
+    const deleteEtcd = (): Promise<string> => manage('delete', 'etcd/etcd', '--dry-run=server')
+    await expect(deleteEtcd()).rejects.toThrow(`it holds the data of ${NAMESPACE}/${NAME}`)
     await manage('delete', 'kubernetes/shop', '--timeout=15m')
     expect(await keys()).toBe('')
+    await eventually(deleteEtcd).toMatch('deleted')
 
     const kinds = await manage('api-resources', '--namespaced', '--verbs=list', '-oname')
     const lasting = kinds
@@ -174,7 +170,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
         `${lasting},clusterroles,clusterrolebindings,pv`,
         '--show-labels',
       )
-      return objects.split('\n').filter((line) => /shop|pvc-/.test(line))
+      return objects.split('\n').filter((line) => /shop|pvc-[0-9a-f]{8}/.test(line))
     }).toEqual([])
   })
 })

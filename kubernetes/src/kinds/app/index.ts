@@ -16,6 +16,7 @@ import { createAppController } from './controller.ts'
 
 export { createCustomAppController, MANAGED_APPS } from './custom-apps.ts'
 export { watchPendingAddresses } from './load-balancers.ts'
+export { APP_POLICIES } from './policies.ts'
 export { cachedRequest, discoverKinds } from './request-cache.ts'
 
 /** The apps whose files are in a directory. Raises INVALID_ARGUMENT for one with mistakes. */
@@ -59,6 +60,10 @@ export function managedApp(app: ManagedApp): GroupKindModule {
           type: 'string',
           format: 'date-time',
           description: 'Completion time of the last successful backup.',
+        },
+        neededBy: {
+          type: 'string',
+          description: 'Workloads that keep their data in the app, and prevent its deletion.',
         },
         secrets: names("Secrets with the app's credentials"),
         services: names('Services that expose the app'),
