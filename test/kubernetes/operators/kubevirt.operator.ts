@@ -4,7 +4,6 @@
  */
 import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { createLogger } from '@keelson/shared/logging'
 import { systemRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
@@ -316,21 +315,14 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
 
   it('starts no second guest on the same node after a force-deletion', async () => {
     const { second } = platform
-    const { uid } = (await get(INSTANCE)).metadata
     // Without its shim, the kubelet cannot kill the pod.
     const shim = await second.exec('sh', '-c', 'ps -o ppid= $(pidof virt-launcher-monitor)')
     const launcher = await second.exec('pgrep', '-x', 'virt-launcher')
     const hung = [shim.trim(), launcher.trim()]
     await second.exec('kill', '-STOP', ...hung)
     await forceDelete(await launcherPod())
-    await eventually(async () => {
-      const { metadata, status } = await get(INSTANCE)
-      return metadata.uid !== uid && status.phase
-    }).toEqual('Scheduled')
-    for (let sample = 0; sample < 10; sample++) {
-      await delay(3_000)
-      expect(await guestCount(second)).toBe(1)
-    }
+    await reaches(WEB, /^False .*a VM on this node still writes to the volume/)
+    expect(await guestCount(second)).toBe(1)
     await second.exec('kill', '-CONT', ...hung)
     await reaches(WEB, /^True|stop the VM and start it again/)
     await stop()

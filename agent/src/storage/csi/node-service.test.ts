@@ -1,10 +1,13 @@
-/** Staging and expanding with real loop devices and mounts. */
+/** Staging, publishing and expanding with real loop devices and mounts. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { constants, mkdir, mkdtemp, open, rm, statfs } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   VolumeCapability_AccessMode_Mode as Mode,
   NodeExpandVolumeRequest,
+  NodePublishVolumeRequest,
   NodeStageVolumeRequest,
 } from '@keelson/shared/csi-api'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
@@ -52,6 +55,55 @@ async function stage(runner?: CommandRunner): Promise<void> {
 const makeSmallXfs = (): Promise<string> => runTool('mkfs.xfs', '-q', '-d', 'size=320m', device)
 const mountedMiB = (): Promise<number> =>
   statfs(place).then(({ blocks, bsize }) => (blocks * bsize) / MIB)
+
+async function publishDevice(pod: string, readonly = false): Promise<string> {
+  const request = NodePublishVolumeRequest.fromPartial({
+    readonly,
+    volumeId: 'data',
+    targetPath: join(directory, pod),
+    volumeContext: { 'csi.storage.k8s.io/pod.name': pod },
+    volumeCapability: {
+      accessType: { $case: 'block', value: {} },
+      accessMode: { mode: Mode.MULTI_NODE_MULTI_WRITER },
+    },
+  })
+  await service().nodePublishVolume!(request, undefined as never)
+  const type = await runTool('stat', '--format=%F', request.targetPath)
+  await unmount(local, request.targetPath)
+  return type
+}
+
+/** Opens the device through a node of its own, as in a pod. Only qcow2 makes qemu-io exclusive. */
+async function openInQemu(...flags: string[]): Promise<AsyncDisposable> {
+  await runTool('qemu-img', 'create', '-f', 'qcow2', device, '1M')
+  const script = 'mount -t tmpfs none "$0" && cd "$0" && cp -a "$1" disk && exec qemu-io $2 disk'
+  const qemu = spawn('unshare', ['--mount', 'sh', '-c', script, place, device, flags.join(' ')])
+  await once(qemu.stdout, 'data')
+  return {
+    async [Symbol.asyncDispose]() {
+      qemu.stdin.end()
+      await once(qemu, 'exit')
+    },
+  }
+}
+
+it('gives no second writer the disk of a running VM', async () => {
+  {
+    await using _ = await openInQemu('-fqcow2')
+    await expect(publishDevice('virt-launcher-b')).rejects.toThrow('still writes to the volume')
+    expect(await publishDevice('reader', true)).toBe('block special file')
+    expect(await publishDevice('hp-volume-a')).toBe('block special file')
+  }
+  expect(await publishDevice('virt-launcher-b')).toBe('block special file')
+})
+
+it.each([
+  ['shares', ['-fraw']],
+  ['only reads', ['-fqcow2', '-r']],
+])('publishes a disk that a VM %s', async (_, flags) => {
+  await using _qemu = await openInQemu(...flags)
+  expect(await publishDevice('virt-launcher-b')).toBe('block special file')
+})
 
 it('fails each retry until the file system has grown', async () => {
   await makeSmallXfs()

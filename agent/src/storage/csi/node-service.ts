@@ -22,6 +22,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { ObservedReplica } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { ifExists, wrapSystemErrors } from '../pools/index.ts'
+import { findExclusiveWriter } from './guest-locks.ts'
 import {
   checkSectorSize,
   findMountAt,
@@ -93,8 +94,10 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const use = parseVolumeCapability(request.volumeCapability)
       await run(name, async () => {
         const volume = find(name)
-        if (use.as === 'Device')
-          return showDevice(runner, deviceOf(name, volume), await existing(target))
+        if (use.as === 'Device') {
+          const isNewWriter = !readonly && !isHotplugPod(request.volumeContext)
+          return showDevice(runner, deviceOf(name, volume), await existing(target), isNewWriter)
+        }
         const device = knownDeviceOf(name, volume)
         const staged = await existing(required('staging_target_path', stagingTargetPath))
         if (!(await isMounted(device, staged)))
@@ -207,9 +210,25 @@ async function showDirectory(
   if (isReadonly) await mount(runner, ['-o', 'remount,bind,ro', place])
 }
 
+/** KubeVirt replaces the pod that holds a VM's hotplugged disks while the guest uses them. */
+function isHotplugPod(context: Readonly<Record<string, string>>): boolean {
+  return context['csi.storage.k8s.io/pod.name']?.startsWith('hp-volume-') ?? false
+}
+
 /** The pod gets the device as a file of its own. */
-async function showDevice(runner: CommandRunner, device: string, place: string): Promise<void> {
+async function showDevice(
+  runner: CommandRunner,
+  device: string,
+  place: string,
+  isNewWriter: boolean,
+): Promise<void> {
   if (await findMountAt(place)) return
+  const writer = isNewWriter && (await findExclusiveWriter(device))
+  if (writer)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `a VM on this node still writes to the volume (QEMU process ${writer})`,
+    )
   const handle = await wrapSystemErrors(`make ${place}`, () => open(place, 'a', 0o600))
   await handle.close()
   await mount(runner, ['--bind', device, place])

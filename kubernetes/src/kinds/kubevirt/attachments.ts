@@ -4,6 +4,7 @@
  * A finalizer keeps the old instance, and with it the name, until only one node has each disk.
  */
 import { ifFound } from '@keelson/shared/errors'
+import { EVENTS, type KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { ATTACHMENTS, type Attachment } from '../node/index.ts'
@@ -14,6 +15,12 @@ import { INSTANCES, type KubeVirtVmi } from './objects.ts'
 
 const RECHECK_MS = 5_000
 const INSTALLED_CHECK_MS = 30_000
+const RPC_ERROR = /rpc error: .*? desc = /
+
+interface PodEvent extends KubeObject {
+  readonly involvedObject: { readonly uid?: string }
+  readonly message?: string
+}
 
 /** A claim that an instance writes to, with its attachments. */
 interface AttachedDisk {
@@ -56,10 +63,21 @@ export async function attachmentProblem(
   }
   for (const { attachments, claim } of disks)
     for (const { spec, status } of attachments) {
-      const cause = status?.attachError?.message?.replace(/^rpc error: .*? desc = /, '')
+      const cause = status?.attachError?.message?.replace(RPC_ERROR, '')
       if (cause) return `cannot attach ${claim} on ${spec.nodeName}: ${cause}`
     }
-  return ''
+  return instance.status?.phase === 'Scheduling' ? publishProblem(world, instance) : ''
+}
+
+/** The kubelet reports a refusal of the node plugin only in an event. */
+async function publishProblem(
+  { api }: ControllerContext,
+  { metadata: { namespace = '' }, status }: KubeVirtVmi,
+): Promise<string> {
+  const query = { fieldSelector: 'reason=FailedMapVolume' }
+  const events = await api.list<PodEvent>(EVENTS, { namespace, query })
+  const event = events.findLast(({ involvedObject: { uid = '' } }) => status?.activePods?.[uid])
+  return event?.message?.replace(RPC_ERROR, '') ?? ''
 }
 
 /** Creates the controller that removes the finalizer; its keys are those of instances. */

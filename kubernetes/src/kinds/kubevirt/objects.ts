@@ -91,6 +91,8 @@ export interface KubeVirtVmi extends KubeObject {
   readonly status?: {
     readonly phase?: string
     readonly nodeName?: string
+    /** The nodes of its launcher pods, by pod UID. */
+    readonly activePods?: Readonly<Record<string, string>>
     /** The node that it must leave because of a drain. */
     readonly evacuationNodeName?: string
     readonly conditions?: readonly KubeVirtCondition[]

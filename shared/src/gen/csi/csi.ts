@@ -838,9 +838,16 @@ export interface NodePublishVolumeRequest {
     | undefined;
   /** Whether the pod may only read. */
   readonly: boolean;
+  /** Volume attributes, to which the kubelet adds the pod's name and namespace. */
+  volumeContext: { [key: string]: string };
 }
 
 export interface NodePublishVolumeRequest_PublishContextEntry {
+  key: string;
+  value: string;
+}
+
+export interface NodePublishVolumeRequest_VolumeContextEntry {
   key: string;
   value: string;
 }
@@ -7336,6 +7343,7 @@ function createBaseNodePublishVolumeRequest(): NodePublishVolumeRequest {
     targetPath: "",
     volumeCapability: undefined,
     readonly: false,
+    volumeContext: {},
   };
 }
 
@@ -7359,6 +7367,9 @@ export const NodePublishVolumeRequest: MessageFns<NodePublishVolumeRequest> = {
     if (message.readonly !== false) {
       writer.uint32(48).bool(message.readonly);
     }
+    globalThis.Object.entries(message.volumeContext).forEach(([key, value]: [string, string]) => {
+      NodePublishVolumeRequest_VolumeContextEntry.encode({ key: key as any, value }, writer.uint32(66).fork()).join();
+    });
     return writer;
   },
 
@@ -7426,6 +7437,17 @@ export const NodePublishVolumeRequest: MessageFns<NodePublishVolumeRequest> = {
             message.readonly = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            const entry8 = NodePublishVolumeRequest_VolumeContextEntry.decode(reader, reader.uint32());
+            if (entry8.value !== undefined) {
+              message.volumeContext[entry8.key] = entry8.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7488,6 +7510,33 @@ export const NodePublishVolumeRequest: MessageFns<NodePublishVolumeRequest> = {
         ? VolumeCapability.fromJSON(object.volume_capability)
         : undefined,
       readonly: isSet(object.readonly) ? globalThis.Boolean(object.readonly) : false,
+      volumeContext: isObject(object.volumeContext)
+        ? (globalThis.Object.entries(object.volumeContext) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : isObject(object.volume_context)
+        ? (globalThis.Object.entries(object.volume_context) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
     };
   },
 
@@ -7517,6 +7566,15 @@ export const NodePublishVolumeRequest: MessageFns<NodePublishVolumeRequest> = {
     if (message.readonly !== false) {
       obj.readonly = message.readonly;
     }
+    if (message.volumeContext) {
+      const entries = globalThis.Object.entries(message.volumeContext) as [string, string][];
+      if (entries.length > 0) {
+        obj.volumeContext = {};
+        entries.forEach(([k, v]) => {
+          obj.volumeContext[k] = v;
+        });
+      }
+    }
     return obj;
   },
 
@@ -7541,6 +7599,15 @@ export const NodePublishVolumeRequest: MessageFns<NodePublishVolumeRequest> = {
       ? VolumeCapability.fromPartial(object.volumeCapability)
       : undefined;
     message.readonly = object.readonly ?? false;
+    message.volumeContext = (globalThis.Object.entries(object.volumeContext ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
     return message;
   },
 };
@@ -7631,6 +7698,98 @@ export const NodePublishVolumeRequest_PublishContextEntry: MessageFns<NodePublis
     object: I,
   ): NodePublishVolumeRequest_PublishContextEntry {
     const message = createBaseNodePublishVolumeRequest_PublishContextEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseNodePublishVolumeRequest_VolumeContextEntry(): NodePublishVolumeRequest_VolumeContextEntry {
+  return { key: "", value: "" };
+}
+
+export const NodePublishVolumeRequest_VolumeContextEntry: MessageFns<NodePublishVolumeRequest_VolumeContextEntry> = {
+  encode(
+    message: NodePublishVolumeRequest_VolumeContextEntry,
+    writer: BinaryWriter = new BinaryWriter(),
+  ): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodePublishVolumeRequest_VolumeContextEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodePublishVolumeRequest_VolumeContextEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NodePublishVolumeRequest_VolumeContextEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: NodePublishVolumeRequest_VolumeContextEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<NodePublishVolumeRequest_VolumeContextEntry>, I>>(
+    base?: I,
+  ): NodePublishVolumeRequest_VolumeContextEntry {
+    return NodePublishVolumeRequest_VolumeContextEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<NodePublishVolumeRequest_VolumeContextEntry>, I>>(
+    object: I,
+  ): NodePublishVolumeRequest_VolumeContextEntry {
+    const message = createBaseNodePublishVolumeRequest_VolumeContextEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
     return message;
