@@ -255,7 +255,14 @@ objects:
         topicOperator: { resources: '${sizing({}, "t1.small")}' }
         userOperator: { resources: '${sizing({}, "t1.small")}' }
         template:
-          pod: { metadata: { labels: { policy.cozystack.io/allow-to-apiserver: "true" } } }
+          pod:
+            metadata:
+              labels: { policy.cozystack.io/allow-to-apiserver: "true" }
+              # Only the user operator's periodic pass retries the removal of a user, and a broker
+              # outage ends that pass until the operator restarts.
+              $if spec.users.size() > 0:
+                annotations:
+                  checksum/users: ${sha256(spec.users.map(user, user).join(" "))}
 
   $if spec.users.size() > 0:
     credentials:

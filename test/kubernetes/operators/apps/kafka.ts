@@ -89,7 +89,7 @@ export function kafkaTests(tenant: () => Tenant): void {
     beforeAll(() => install(tenant().node))
 
     it('serves only external clients that log in', async () => {
-      const users = { ann: {}, bob: {} }
+      const users = { ann: {}, bob: {}, eve: {} }
       await app.apply(
         { external: true, kafka: SERVER, topics: [ORDERS], users, zookeeper: SERVER },
         /./,
@@ -120,12 +120,14 @@ export function kafkaTests(tenant: () => Tenant): void {
       await app.apply({ topics: [topic] })
     })
 
-    it("keeps its messages when it loses the broker's pod", async () => {
+    it("keeps its messages, and removes a user, while it loses the broker's pod", async () => {
+      const eve = await clientOf('eve')
       await Promise.all([
         app.killPods('strimzi.io/name=kafka-log-kafka'),
-        app.reaches(/^Progressing: 0 of 1 brokers/),
+        app.reaches(/^Progressing: 0 of 1 brokers/).then(() => app.apply({ users: { eve: null } })),
       ])
       await eventually((await clientOf('ann')).consume).toEqual('apple\n')
+      await eventually(() => eve.describe().catch(String)).toMatch('invalid credentials')
     })
 
     it('leaves nothing behind, not even a topic', () => app.remove())
