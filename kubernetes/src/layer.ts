@@ -1,4 +1,5 @@
 /** Assembles and starts everything that keelson-kubernetes runs, apart from the CSI controller. */
+import type { App } from '@keelson/shared/apps'
 import { isCode } from '@keelson/shared/errors'
 import type { Channel } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
@@ -23,13 +24,14 @@ import {
   createAllControllers,
   createClaimLookup,
   PERSISTENT_VOLUMES,
-  readApps,
   watchNodeMapping,
 } from './kinds/index.ts'
 import { createMirror, type Mirror } from './mirror/index.ts'
 
 /** What it needs. */
 export interface LayerOptions {
+  /** The built-in apps. */
+  readonly apps: readonly App[]
   readonly connection: Connection
   /** The coordinators, who ask for their users. */
   readonly channel: Channel
@@ -42,8 +44,6 @@ export interface LayerOptions {
   readonly version: string
 }
 
-/** Part of the program. */
-const APPS = new URL('../../bundles/apps/', import.meta.url)
 /** After this many consecutive failures, a failure is logged as an error. */
 const PATIENCE = 5
 
@@ -97,7 +97,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
       api.apply(EVENTS, event).catch((err) => log.debug({ err }, 'an event is lost'))
     },
   }
-  const catalogue = new Map((await readApps(APPS)).map((app) => [app.plural, app]))
+  const catalogue = new Map(options.apps.map((app) => [app.plural, app]))
   world.run(createAllControllers(world, version, catalogue))
   void serveAppRequests(createAppRequestHandlers(world, catalogue), {
     ...common,
