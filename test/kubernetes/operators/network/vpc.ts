@@ -128,4 +128,42 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     await shop.apply({ peers: toLedger })
     await eventually(() => shopData.fetch('10.3.0.10')).toEqual('bank-vault')
   })
+
+  it('ends the peering of a deleted VPC, and reuses its name once its pods are gone', async () => {
+    await apps().ask(
+      'DELETE',
+      `/apis/apps.cozystack.io/v1alpha1/namespaces/tenant-apps/virtualprivateclouds/${SHOP}`,
+    )
+    await eventually(shop.status).toEqual('Failure')
+    await eventually(() => bankVault.ping('10.2.0.10')).toEqual(false)
+    const subnets = { web: { cidr: '10.6.0.0/24' }, data: { cidr: '10.2.0.0/24' } }
+    await shop.apply({ subnets }, /^Progressing: .*the previous web is being deleted/)
+    await Promise.all([shopWeb.remove(), shopData.remove()])
+    await shop.reaches(/^Ready/)
+    ;[shopWeb, shopData] = await Promise.all([
+      attach(apps(), shop, 'web', 'new-web', '10.6.0.10'),
+      attach(apps(), shop, 'data', 'new-data', '10.2.0.10'),
+    ])
+    await eventually(() => shopWeb.fetch('10.2.0.10')).toEqual('new-data')
+    await expectIsolated(bankVault, shopData, '10.2.0.10')
+  })
+
+  it('leaves nothing in Kubernetes or OVN', async () => {
+    const inOvn = async (): Promise<boolean> =>
+      /(vpc|subnet)-/.test(
+        await apps().node.kubectl(
+          'exec',
+          '-n',
+          'cozy-kubeovn',
+          'daemonset/ovs-ovn',
+          '--',
+          'ovn-nbctl',
+          'show',
+        ),
+      )
+    expect(await inOvn()).toBe(true)
+    await Promise.all([shopWeb, shopData, bankWeb, bankVault].map((host) => host.remove()))
+    await Promise.all([shop.remove(), ledger.remove()])
+    await eventually(inOvn).toEqual(false)
+  })
 }
