@@ -1,5 +1,5 @@
 /** Keelson on the test node, from its own images and its Helm chart. */
-import { mkdir, mkdtempDisposable } from 'node:fs/promises'
+import { mkdir, mkdtempDisposable, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import manifest from '../../../package.json' with { type: 'json' }
@@ -12,7 +12,6 @@ import { NODE_NAME, type TestNode } from './node.ts'
 import { BUSYBOX, sidecarImages } from './stand-ins.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
-const { version } = manifest
 /** Where containerd lists the images as they were built. */
 const BUILT = 'docker.io/library'
 /** The chart's `image.registry` on the test node. */
@@ -20,10 +19,11 @@ export const REGISTRY = 'registry.example'
 /** A directory on the node that outlives the agent's pod. */
 export const POOL_PATH = '/var/lib/keelson-agent/pool'
 
-/** Builds this checkout's images as `make image` does, and imports them with the CSI sidecars. */
-export async function addKeelsonImages(node: TestNode): Promise<void> {
+/** Builds a checkout's images as `make image` does, and imports them with the CSI sidecars. */
+export async function addKeelsonImages(node: TestNode, checkout = ROOT): Promise<void> {
+  const { version } = JSON.parse(await readFile(join(checkout, 'package.json'), 'utf8'))
   await using output = await mkdtempDisposable(join(node.root, 'tmp/keelson-'))
-  await runCommand('env', ['FORMAT=docker', join(ROOT, 'deploy/image/build'), output.path])
+  await runCommand('env', ['FORMAT=docker', join(checkout, 'deploy/image/build'), output.path])
   for (const name of ['keelson-coordinator', 'keelson-agent']) {
     const image = `${name}:${version}`
     await node.exec('ctr', 'images', 'import', `/tmp/${basename(output.path)}/${name}.docker.tar`)
@@ -33,12 +33,12 @@ export async function addKeelsonImages(node: TestNode): Promise<void> {
 }
 
 /** Installs the chart, a FILE_THIN pool and the default StorageClass `local`, unless installed. */
-export async function installKeelson(node: TestNode): Promise<void> {
+export async function installKeelson(node: TestNode, checkout = ROOT): Promise<void> {
   const exists = async (path: string) => (await node.ask('GET', path)).status === 200
   if (!(await exists('/apis/apps/v1/namespaces/keelson-csi/deployments/keelson-kubernetes'))) {
-    await addKeelsonImages(node)
+    await addKeelsonImages(node, checkout)
     await applySnapshotKinds(node)
-    await upgradeChart(node, '--wait', '--set=settings.defaultStorageClass=local')
+    await applyChart(node, checkout, ['--wait', '--set=settings.defaultStorageClass=local'])
   }
   if ((await node.ask('GET', '/apis/keelson.io/v1alpha1/storagepools')).body.items?.length) return
   await waitForAgent(node)
@@ -51,11 +51,19 @@ export async function installKeelson(node: TestNode): Promise<void> {
 }
 
 /** Installs or upgrades the release with this checkout's chart, and keeps earlier values. */
-export async function upgradeChart(node: TestNode, ...flags: readonly string[]): Promise<string> {
+export function upgradeChart(node: TestNode, ...flags: readonly string[]): Promise<string> {
+  return applyChart(node, ROOT, flags)
+}
+
+async function applyChart(
+  node: TestNode,
+  checkout: string,
+  flags: readonly string[],
+): Promise<string> {
   return node.run(await kubernetesProgram('helm'), [
     'upgrade',
     'keelson',
-    join(ROOT, 'deploy/kubernetes'),
+    join(checkout, 'deploy/kubernetes'),
     '--install',
     '--reset-then-reuse-values',
     '--namespace=keelson',
@@ -74,7 +82,7 @@ export async function updateLayer(node: TestNode): Promise<void> {
   await runCommand('flock', build, { cwd: ROOT })
   const paths = ['bundles', 'dist/npm', 'shared/src/gen/descriptors.binpb']
   const files = Object.fromEntries(paths.map((path) => [`/opt/keelson/${path}`, join(ROOT, path)]))
-  const image = `keelson-coordinator:${version}`
+  const image = `keelson-coordinator:${manifest.version}`
   await extendImage(node, `${REGISTRY}/${image}`, `${BUILT}/${image}`, files)
   await upgradeChart(node)
   const layer = ['deployment/keelson-kubernetes', '--namespace=keelson-csi']

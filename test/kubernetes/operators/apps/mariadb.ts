@@ -18,7 +18,7 @@ const ITEMS = 'SELECT group_concat(name ORDER BY name) FROM items'
 const CREATE = "CREATE TABLE items (name text); INSERT INTO items VALUES ('apple')"
 
 /** Runs a query as a user. It remembers the passwords of removed users. */
-function clientOf(tenant: () => Tenant, name: string, service = `${name}-primary`) {
+export function mariaDbClient(tenant: () => Tenant, name: string, service = `${name}-primary`) {
   const passwords: Record<string, string> = {}
 
   return async (user: string, query: string, address?: string): Promise<string> => {
@@ -34,7 +34,7 @@ function clientOf(tenant: () => Tenant, name: string, service = `${name}-primary
 /** Declares the tests. */
 export function mariaDbTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'MariaDB', 'db')
-  const sql = clientOf(tenant, 'mariadb-db')
+  const sql = mariaDbClient(tenant, 'mariadb-db')
   const servers = 'app.kubernetes.io/name=mariadb,app.kubernetes.io/instance=mariadb-db'
 
   async function readFromEach(): Promise<string[]> {
@@ -119,7 +119,7 @@ export function mariaDbBackupTests(tenant: () => Tenant): void {
   const restored = testApp(tenant, 'MariaDB', 'again')
   const shop = { size: '1Gi', users: { ann: {}, bob: {} } }
   const bootstrap = { enabled: true, s3Bucket: 'http://s3.default:8333/backups/shop' }
-  const sql = clientOf(tenant, 'mariadb-again')
+  const sql = mariaDbClient(tenant, 'mariadb-again')
 
   describe.skipIf(lacksMariaDb('MySQL backups'))('with its operator', () => {
     beforeAll(async () => {
@@ -130,7 +130,7 @@ export function mariaDbBackupTests(tenant: () => Tenant): void {
     it('backs up a single server, which takes neither replicas nor a restore', async () => {
       const databases = { my_shop: { roles: { admin: ['ann', 'bob'] } } }
       await source.apply({ ...shop, databases, replicas: 1 })
-      await clientOf(tenant, 'mysql-source', 'mysql-source')('ann', CREATE)
+      await mariaDbClient(tenant, 'mysql-source', 'mysql-source')('ann', CREATE)
       await source.apply({ backup: { ...bootstrap, ...S3_KEYS, schedule: '* * * * *' } })
       await eventually(async () => (await source.status()).lastBackup).toMatch(/^\d{4}-/)
       await expect(source.apply({ replicas: 2 })).rejects.toThrow(/would not get its data/)
@@ -148,7 +148,7 @@ export function mariaDbBackupTests(tenant: () => Tenant): void {
     it('replicates after the restored replica restarts', async () => {
       await restored.killPods('apps.kubernetes.io/pod-index=1')
       await sql('ann', "INSERT INTO items VALUES ('pear')")
-      const replica = clientOf(tenant, 'mariadb-again', 'mariadb-again-secondary')
+      const replica = mariaDbClient(tenant, 'mariadb-again', 'mariadb-again-secondary')
       await eventually(() => replica('ann', ITEMS)).toEqual('apple,pear')
     })
 

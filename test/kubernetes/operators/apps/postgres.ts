@@ -11,7 +11,7 @@ const PAY = `pay's "$(x)"`
 const ITEMS = "SELECT string_agg(name, ',' ORDER BY name) FROM items"
 
 /** Runs a query as a user. It remembers the passwords of removed users. */
-function clientOf(tenant: () => Tenant, name: string) {
+export function postgresClient(tenant: () => Tenant, name: string) {
   const passwords: Record<string, string> = {}
 
   return async (user: string, query: string, database = 'shop'): Promise<string> => {
@@ -31,7 +31,7 @@ function clientOf(tenant: () => Tenant, name: string) {
 /** Declares the tests. */
 export function postgresTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Postgres', 'db')
-  const sql = clientOf(tenant, 'db')
+  const sql = postgresClient(tenant, 'db')
 
   beforeAll(() => installCloudNativePg(tenant().node))
 
@@ -115,7 +115,7 @@ export function postgresTests(tenant: () => Tenant): void {
 /** Declares the test. */
 export function postgresBackupTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Postgres', 'source')
-  const sql = clientOf(tenant, 'source')
+  const sql = postgresClient(tenant, 'source')
   const shop = { ...SERVER, users: { ann: {} }, databases: { shop: { roles: { admin: ['ann'] } } } }
 
   it('restores a backup from S3 to a point in time', async () => {
@@ -142,7 +142,7 @@ export function postgresBackupTests(tenant: () => Tenant): void {
     const restored = testApp(tenant, 'Postgres', 'again')
     const bootstrap = { enabled: true, oldName: 'postgres-source', recoveryTime }
     await restored.apply({ ...shop, backup, bootstrap })
-    expect(await clientOf(tenant, 'again')('ann', ITEMS)).toBe('apple,pear')
+    expect(await postgresClient(tenant, 'again')('ann', ITEMS)).toBe('apple,pear')
     await Promise.all([restored.remove(), app.remove()])
     await store.remove()
   }, 3_600_000)

@@ -11,7 +11,8 @@ const IMAGES = {
   'rabbitmq-topology-operator': 'docker.io/rabbitmqoperator/messaging-topology-operator:1.14.2',
 }
 
-async function install(node: TestNode): Promise<void> {
+/** Installs both operators and the server's image. */
+export async function installRabbitMq(node: TestNode): Promise<void> {
   for (const [part, name] of Object.entries(IMAGES)) await addImage(node, partImage(name, part))
   await addImage(node, {
     name: 'docker.io/library/rabbitmq:4.2.4-management',
@@ -51,7 +52,7 @@ export function rabbitMqTests(tenant: () => Tenant): void {
   }
 
   describe.skipIf(isSkipped)('with its operators', () => {
-    beforeAll(() => install(tenant().node))
+    beforeAll(() => installRabbitMq(tenant().node))
 
     it('takes messages on a small volume as soon as it is ready', async () => {
       await app.apply({

@@ -1,6 +1,6 @@
 /** Redis with redis-operator and Sentinel, with redis-cli. */
 import { beforeAll, describe, expect, it } from 'vitest'
-import { addImage } from '../../node/index.ts'
+import { addImage, type TestNode } from '../../node/index.ts'
 import { lacksCharts, lacksParts } from '../supplied-parts.ts'
 import { installComponent, partImage } from './bundled-operator.ts'
 import { expectScrape } from './metrics.ts'
@@ -37,6 +37,23 @@ async function blockPod({ node }: Tenant, name: string): Promise<AsyncDisposable
   }
 }
 
+/** Installs the operator and the images that it uses. */
+export async function installRedis(node: TestNode): Promise<void> {
+  await addImage(node, partImage(OPERATOR, 'redis-operator'))
+  await addImage(node, {
+    name: 'docker.io/library/redis:8.4.0-alpine',
+    suite: 'trixie',
+    debian: ['redis-server'],
+    workingDirectory: '/data',
+  })
+  await addImage(node, {
+    name: 'quay.io/oliver006/redis_exporter:v1.43.0',
+    debian: ['prometheus-redis-exporter'],
+    entrypoint: ['prometheus-redis-exporter'],
+  })
+  await installComponent(node, 'redis-operator')
+}
+
 /** Declares the tests. */
 export function redisTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Redis', 'cache')
@@ -56,22 +73,7 @@ export function redisTests(tenant: () => Tenant): void {
   describe.skipIf(lacksParts('Redis', 'redis-operator') || lacksCharts('Redis'))(
     'with its operator',
     () => {
-      beforeAll(async () => {
-        const { node } = tenant()
-        await addImage(node, partImage(OPERATOR, 'redis-operator'))
-        await addImage(node, {
-          name: 'docker.io/library/redis:8.4.0-alpine',
-          suite: 'trixie',
-          debian: ['redis-server'],
-          workingDirectory: '/data',
-        })
-        await addImage(node, {
-          name: 'quay.io/oliver006/redis_exporter:v1.43.0',
-          debian: ['prometheus-redis-exporter'],
-          entrypoint: ['prometheus-redis-exporter'],
-        })
-        await installComponent(node, 'redis-operator')
-      })
+      beforeAll(() => installRedis(tenant().node))
 
       it('serves clients with the password as soon as it is ready', async () => {
         await app.apply({ external: true, size: '128Mi' })
