@@ -68,7 +68,7 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
         .catch((error) => {
           dialogue.end()
           if (!isCode(error, 'UNAVAILABLE')) throw error
-          // virsh dies of SIGPIPE, without a message, if it writes to a daemon that has just exited.
+          // virsh dies silently of SIGPIPE if it writes to a daemon that has just exited.
           const cause = wordsOf(error.details) || `lost the connection to libvirt: ${error.message}`
           throw new KeelsonError('UNAVAILABLE', cause)
         })
