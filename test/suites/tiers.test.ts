@@ -9,7 +9,7 @@ import { runTiers } from './tiers.ts'
 
 const FIRST_TIER = PARTS.filter(({ tier }) => tier === 'test')
 
-it('runs every test file exactly once in CI', () => {
+it('puts every test file in exactly one part', () => {
   const files = globSync(['*/src/**/*.test.ts', 'test/**/*.test.ts'])
   expect(PARTS.flatMap(({ tests = [] }) => tests).sort()).toEqual(files.sort())
 })

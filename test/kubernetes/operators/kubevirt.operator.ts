@@ -283,7 +283,14 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await reaches(WEB, /^True Running: $/)
   })
 
-  it('unplugs the disk', async () => {
+  // KubeVirt's new attachment pod also gets the disk that the guest already has open.
+  it('hotplugs a second disk', async () => {
+    await order('VMInstance', 'web', { disks: disks('root', 'extra', 'restored') })
+    await eventually(() => inGuest('disk restored')).toMatch(/^\/dev\/vd/)
+    await writeAndVerify('second')
+  })
+
+  it('unplugs the disks', async () => {
     await order('VMInstance', 'web', { disks: disks('root') })
     await eventually(async () => (await get(INSTANCE)).status.volumeStatus.length).toEqual(1)
     await eventually(() => attachmentsOf('extra')).toEqual([])
