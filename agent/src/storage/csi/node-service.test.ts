@@ -76,8 +76,9 @@ async function publishDevice(pod: string, readonly = false): Promise<string> {
 /** Opens the device through a node of its own, as in a pod. Only qcow2 makes qemu-io exclusive. */
 async function openInQemu(...flags: string[]): Promise<AsyncDisposable> {
   await runTool('qemu-img', 'create', '-f', 'qcow2', device, '1M')
-  const script = 'mount -t tmpfs none "$0" && cd "$0" && cp -a "$1" disk && exec qemu-io $2 disk'
-  const qemu = spawn('unshare', ['--mount', 'sh', '-c', script, place, device, flags.join(' ')])
+  await runTool('mount', '-t', 'tmpfs', 'none', place)
+  await runTool('cp', '-a', device, join(place, 'disk'))
+  const qemu = spawn('qemu-io', [...flags, join(place, 'disk')])
   await once(qemu.stdout, 'data')
   return {
     async [Symbol.asyncDispose]() {
