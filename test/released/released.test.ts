@@ -52,8 +52,13 @@ const SECOND_LISTS = [
   'securityGroups',
   'loadBalancers',
 ]
-const LISTS = [...SECOND_LISTS, 'vmSnapshots', 'backupTargets', 'backups', 'schedules']
-const OLDER_LISTS: Record<string, string[]> = { '0.1.0': FIRST_LISTS, '0.2.0': SECOND_LISTS }
+const THIRD_LISTS = [...SECOND_LISTS, 'vmSnapshots', 'backupTargets', 'backups', 'schedules']
+const LISTS = [...THIRD_LISTS, 'sshKeys', 'floatingIps', 'notificationTargets']
+const OLDER_LISTS: Record<string, string[]> = {
+  '0.1.0': FIRST_LISTS,
+  '0.2.0': SECOND_LISTS,
+  '0.3.0': THIRD_LISTS,
+}
 
 describe.each(versions)('what version %s has left', (version) => {
   const sample = async (name: string) =>
