@@ -138,9 +138,9 @@ describe('the wish for JSON', () => {
 
 describe('version', () => {
   it('is a verb, a flag and JSON', async () => {
-    expect(await run('version')).toMatchObject({ code: 0, stdout: 'keelson 0.4.0\n' })
-    expect(await run('--version')).toMatchObject({ code: 0, stdout: '0.4.0\n' })
+    expect(await run('version')).toMatchObject({ code: 0, stdout: 'keelson 0.5.0\n' })
+    expect(await run('--version')).toMatchObject({ code: 0, stdout: '0.5.0\n' })
     const { stdout } = await run('version', '-o', 'json')
-    expect(JSON.parse(stdout)).toMatchObject({ version: '0.4.0', node: process.version })
+    expect(JSON.parse(stdout)).toMatchObject({ version: '0.5.0', node: process.version })
   })
 })
