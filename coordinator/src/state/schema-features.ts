@@ -98,3 +98,6 @@ export const NEW_IN_SCHEMA_21: NewFeatures = {
     return (bootChange ?? status.rescue) && 'reinstall or rescue'
   },
 }
+
+/** Features that need schema version 22. */
+export const NEW_IN_SCHEMA_22: NewFeatures = {}

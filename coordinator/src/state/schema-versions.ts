@@ -32,6 +32,7 @@ import {
   NEW_IN_SCHEMA_19,
   NEW_IN_SCHEMA_20,
   NEW_IN_SCHEMA_21,
+  NEW_IN_SCHEMA_22,
   type NewFeatures,
 } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
@@ -222,6 +223,8 @@ const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, [
   'trafficCounters',
 ])
 
+const SCHEMA_22 = additive(NEW_IN_SCHEMA_22, [])
+
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [
   { adds: ['ovsBridge'] },
@@ -341,6 +344,7 @@ const CHANGES: readonly SchemaChange[] = [
   SCHEMA_19,
   SCHEMA_20,
   SCHEMA_21,
+  SCHEMA_22,
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */
