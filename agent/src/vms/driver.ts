@@ -8,7 +8,7 @@ import type { ExpectedVm } from './migration/index.ts'
 import { createLibvirtMonitor } from './monitor.ts'
 import { pauseGuests } from './pause.ts'
 import { performStep } from './perform.ts'
-import { createVmServices, type VmDriverDeps } from './services.ts'
+import { createVmServices, openVmBackends, type VmBackends, type VmDriverDeps } from './services.ts'
 import { readDesiredVm, specOf } from './spec.ts'
 import {
   LIVE_MIGRATION_CAPABILITY,
@@ -21,11 +21,12 @@ import {
 export function createVmDriver(
   node: VmDriverDeps,
   context: DriverContext,
+  backends: VmBackends = openVmBackends(node, context),
 ): ItemDriver<'machine', VmStep> {
   const vms = new Map<string, TrackedVm>()
-  const services = createVmServices(node, vms, context)
+  const services = createVmServices(node, vms, context, backends)
   const { arrivals, departures, freezer, libvirt, rights, tending, watchdog } = services
-  const monitor = createLibvirtMonitor(node, vms, services, context)
+  const monitor = createLibvirtMonitor(vms, services, context)
   const { hypervisor } = monitor
 
   function volumesChanged(): void {

@@ -7,6 +7,7 @@ import { openFirmwareStateStore } from './firmware-state.ts'
 import { type PerformOptions, performStep } from './perform.ts'
 import type { DomainAction, VmPlanInput } from './plan-context.ts'
 import { openVmRecordStore } from './records.ts'
+import { openVmSystem } from './system.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
 let directory: string
@@ -120,6 +121,11 @@ it.each<[string, DomainAction, object, string, string]>([
       firmware,
       libvirt: { give: async () => undefined },
       notebook: openVmRecordStore(directory),
+      system: openVmSystem({
+        sysroot: directory,
+        deviceDirectory: directory,
+        runDirectory: directory,
+      }),
       plugs: { unplug: async () => undefined },
     } as unknown as PerformOptions
     await performStep(step, situation, options, new AbortController().signal)

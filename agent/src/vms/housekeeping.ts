@@ -4,9 +4,10 @@ import type { Clock, Timer } from '@keelson/shared/runtime'
 import { type AffinityGuest, createCpuAffinity } from './cpu-affinity.ts'
 import type { FirmwareStateStore } from './firmware-state.ts'
 import type { TrackedVm } from './inspect.ts'
-import { oomScoresByPriority, setOomScore } from './oom.ts'
+import { oomScoresByPriority } from './oom.ts'
 import type { VmRecordStore } from './records.ts'
 import { specOf } from './spec.ts'
+import type { VmSystem } from './system.ts'
 
 /** Options of `createHousekeeping`. */
 export interface HousekeepingOptions {
@@ -15,6 +16,7 @@ export interface HousekeepingOptions {
   readonly clock: Clock
   readonly runner: CommandRunner
   readonly sysroot: string
+  readonly system: VmSystem
   readonly onNews: (uid: string) => void
 }
 
@@ -31,7 +33,7 @@ const FIRMWARE_MS = 1_000
 /** Takes the driver's VMs by UID. */
 export function createHousekeeping(
   vms: ReadonlyMap<string, TrackedVm>,
-  { clock, firmware, notebook, onNews, runner, sysroot }: HousekeepingOptions,
+  { clock, firmware, notebook, onNews, runner, sysroot, system }: HousekeepingOptions,
 ): VmHousekeeping {
   /** The scores last written to the kernel, by PID. */
   let scores = new Map<number, number>()
@@ -54,7 +56,7 @@ export function createHousekeeping(
       if (pid !== undefined) next.set(pid, byPriority.get(priority)!)
     }
     for (const [pid, score] of next)
-      if (scores.get(pid) !== score) await setOomScore(pid, score, sysroot)
+      if (scores.get(pid) !== score) await system.setOomScore(pid, score)
     scores = next
   }
 

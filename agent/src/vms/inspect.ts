@@ -4,7 +4,6 @@ import type { Logger } from '@keelson/shared/logging'
 import type { ItemReport, VmBinding } from '@keelson/shared/node-items'
 import type { ItemPlan } from '../reconcile/index.ts'
 import { diskCopyStatusOf, planDiskCopy, readCopyPercent } from './disk-copy/index.ts'
-import { linkDisplay } from './display-link.ts'
 import type { Freezer } from './fs-freeze.ts'
 import {
   type DomainNodeSettings,
@@ -16,12 +15,9 @@ import type { PerformOptions } from './perform.ts'
 import { planCrash, planThaw, planVm, resolveDeviceLayout } from './plan.ts'
 import type { VmAction, VmPlanInput } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
-import { findKernelBridges } from './ports.ts'
-import { readBootId } from './records.ts'
 import type { RunCandidate, RunPermissions } from './run-permission.ts'
 import { type DesiredVm, type ValidVm, volumesOf } from './spec.ts'
 import { buildVmReport, plainReport } from './status.ts'
-import { readSizes } from './volumes.ts'
 
 /** What the driver remembers about a VM. */
 export interface TrackedVm extends RunCandidate {
@@ -107,9 +103,9 @@ export async function inspectVm(
   vm.isForeign = seen !== undefined && seen.mark === undefined
   vm.arrivedAt = notes.arrival?.takenAt ?? vm.arrivedAt
   vm.binding = seen?.binding
-  await linkDisplay(situation, options.sysroot).catch((err) =>
-    options.log.warn({ err, uid }, 'cannot link the VNC socket'),
-  )
+  await options.system
+    .linkDisplay(situation)
+    .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
   const plan =
     planWatchdog(situation) ??
     planCrash(situation) ??
@@ -200,14 +196,13 @@ async function lookAt(
   options: InspectOptions,
   signal: AbortSignal,
 ): Promise<VmPlanInput> {
-  const { arrivals, clock, departures, firmware, libvirt, notebook, sysroot } = options
-  const { deviceDirectory } = places
+  const { arrivals, clock, departures, firmware, libvirt, notebook, system } = options
   const [seen, notes, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([
     libvirt.look(uid, signal),
     notebook.read(uid),
-    readBootId(sysroot),
-    readSizes(wanted ? volumesOf(wanted) : [], { deviceDirectory, sysroot }),
-    findKernelBridges(wanted?.interfaces ?? [], sysroot),
+    system.bootId(),
+    system.volumeSizes(wanted ? volumesOf(wanted) : []),
+    system.kernelBridges(wanted?.interfaces ?? []),
     wanted?.firmwareVolume && firmware.stampOf(uid),
   ])
   const journey = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')

@@ -1,15 +1,10 @@
 /** Watches libvirt: whether it can run VMs, and which domains have changed. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { findTool, type LineStream } from '@keelson/shared/exec'
+import type { LineStream } from '@keelson/shared/exec'
 import { type NodeHypervisor, sameData } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import type { DriverContext } from '../reconcile/index.ts'
-import {
-  createHypervisorProbe,
-  domainTypeOf,
-  explainLibvirtFailure,
-  type ProbeDeps,
-} from './hypervisor.ts'
+import { domainTypeOf, explainLibvirtFailure } from './hypervisor.ts'
 import type { TrackedVm } from './inspect.ts'
 import type { VmServices } from './services.ts'
 
@@ -40,9 +35,8 @@ const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
 
 /** Subscribes to libvirt's events when the node gets its first VM. */
 export function createLibvirtMonitor(
-  deps: ProbeDeps,
   vms: ReadonlyMap<string, TrackedVm>,
-  { arrivals, departures, libvirt }: VmServices,
+  { arrivals, departures, libvirt, probe, system }: VmServices,
   { clock, log, signal, wake }: DriverContext,
 ): LibvirtMonitor {
   const hypervisor: Hypervisor = {
@@ -51,7 +45,6 @@ export function createLibvirtMonitor(
     machineTypes: [],
     hasTpm: false,
   }
-  const probe = createHypervisorProbe(libvirt, deps, { clock, log, signal })
   let probedAt = 0
   let listening: Promise<void> | undefined
   let events: LineStream | undefined
@@ -72,8 +65,7 @@ export function createLibvirtMonitor(
   }
 
   async function scan(): Promise<void> {
-    if ((await findTool('virsh')) === undefined)
-      throw new KeelsonError('FAILED_PRECONDITION', NO_VIRSH)
+    if (!(await system.hasTool('virsh'))) throw new KeelsonError('FAILED_PRECONDITION', NO_VIRSH)
     if (vms.size > 0)
       listening ??= listen().catch(() => {
         listening = undefined
@@ -82,7 +74,7 @@ export function createLibvirtMonitor(
       const report = await probe()
       hypervisor.virtualization = domainTypeOf(report)
       hypervisor.machineTypes = await libvirt.machineTypes(signal)
-      hypervisor.hasTpm = (await findTool('swtpm_setup')) !== undefined
+      hypervisor.hasTpm = await system.hasTool('swtpm_setup')
       hypervisor.report = report
       hypervisor.isAvailable = true
       probedAt = clock.now()

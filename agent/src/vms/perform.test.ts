@@ -7,6 +7,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { type PerformOptions, performStep } from './perform.ts'
 import type { DomainAction, VmPlanInput } from './plan-context.ts'
 import { openVmRecordStore, type VmRunRecord } from './records.ts'
+import { openVmSystem } from './system.ts'
 
 /** Performs a step on a frozen guest, while libvirt answers every call with this error. */
 async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> {
@@ -24,7 +25,11 @@ async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> 
     clock: createFakeClock(),
     libvirt,
     notebook,
-    sysroot: directory,
+    system: openVmSystem({
+      sysroot: directory,
+      deviceDirectory: directory,
+      runDirectory: directory,
+    }),
   } as unknown as PerformOptions
   await performStep(step, situation, options, new AbortController().signal)
   return notebook.read('web')

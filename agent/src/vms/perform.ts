@@ -1,13 +1,10 @@
 /** Performs a VM's planned steps. It makes no decisions, and is safe to repeat. */
 
-import { mkdir, rm } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { type Clock, sleep } from '@keelson/shared/runtime'
-import { seedPath } from './cloud-init/index.ts'
-import { removeStaleNode } from './device-node.ts'
 import { describeDiskFault } from './disks.ts'
 import { LONG_RUN_MS } from './exits.ts'
 import type { FirmwareStateStore } from './firmware-state.ts'
@@ -16,9 +13,8 @@ import type { OutgoingMigrations } from './migration/index.ts'
 import { wasOomKilled } from './oom.ts'
 import type { DomainAction, VmPlanInput } from './plan-context.ts'
 import type { VmSwitchPorts } from './ports.ts'
-import { findQemuProcess } from './process.ts'
 import type { VmRecordStore, VmRunRecord } from './records.ts'
-import { whyDiskUnusable } from './volumes.ts'
+import type { VmSystem } from './system.ts'
 
 /** What steps are carried out with. */
 export interface PerformOptions {
@@ -29,6 +25,7 @@ export interface PerformOptions {
   readonly departures: OutgoingMigrations
   readonly firmware: FirmwareStateStore
   readonly runner: CommandRunner
+  readonly system: VmSystem
   /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
 }
@@ -42,12 +39,12 @@ const NO_THAW = /guest-fsfreeze-thaw has (been disabled|not been found)/
 export async function performStep(
   step: DomainAction,
   { bootId, firmwareStamp = '', host, isDeleted, notes, right, seen, uid, wanted }: VmPlanInput,
-  { clock, departures, firmware, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
+  { clock, departures, firmware, libvirt, notebook, plugs, runner, system }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const note = (next: VmRunRecord) => notebook.write(uid, next)
   const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
-    const pid = await findQemuProcess(uid, sysroot)
+    const pid = await system.findProcess(uid)
     const frozen = step.type === 'NoteStart' && notes.isFrozen && { isFrozen: true }
     return note({
       bootId,
@@ -65,11 +62,10 @@ export async function performStep(
     const isOwn = notes.bootId === bootId && !notes.leaving && right?.consent !== 'Refused'
     if (!volume || !isOwn || stamp === (await firmware.stampOf(uid))) return
     const disk = { volume, isReadOnly: false }
-    if ((await whyDiskUnusable(disk, host.deviceDirectory)) === undefined)
-      await firmware.save(uid, volume)
+    if ((await system.whyDiskUnusable(disk)) === undefined) await firmware.save(uid, volume)
   }
   // Users write passwords into cloud-init data.
-  const removeSeed = () => rm(seedPath(host.deviceDirectory, `cloud-init.${uid}`), { force: true })
+  const removeSeed = () => system.removeSeed(uid)
   const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
   /** What counts is the state: libvirt also refuses what it has just done. */
   const power = (command: 'start' | 'destroy', result: DomainPowerState['is']) =>
@@ -94,11 +90,11 @@ export async function performStep(
     }
     case 'Start': {
       for (const disk of wanted?.disks ?? []) {
-        const why = await whyDiskUnusable(disk, host.deviceDirectory)
+        const why = await system.whyDiskUnusable(disk)
         const message = `waits for volume ${disk.volume}, which cannot be used: ${why}`
         if (why !== undefined) throw new KeelsonError('UNAVAILABLE', message)
       }
-      await mkdir(host.consoleDirectory, { recursive: true, mode: 0o700 })
+      await system.createConsoleDirectory()
       if (wanted?.firmwareVolume)
         await firmware.restore(uid, wanted.firmwareVolume, wanted.firmware)
       await plugs.plug((wanted?.interfaces ?? []).filter(isOurs), signal)
@@ -160,7 +156,7 @@ export async function performStep(
       throw new KeelsonError('UNAVAILABLE', describeDiskFault(after, wanted?.disks ?? [], host))
     }
     case 'Plug':
-      await removeStaleNode(uid, step.device, sysroot)
+      await system.removeStaleNode(uid, step.device)
       return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
     case 'AddMemory':
       return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])

@@ -1,22 +1,28 @@
 /** Assembles the VM driver's libvirt client, live migration, self-fencing and other components. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
+import type { NodeHypervisor } from '@keelson/shared/model'
 import { createIdentityStore } from '../connection/identity/index.ts'
+import type { PeerCredentials } from '../connection/peers/index.ts'
 import type { DriverContext } from '../reconcile/index.ts'
 import { openFirmwareStateStore } from './firmware-state.ts'
 import { createFreezer } from './fs-freeze.ts'
 import { createHousekeeping, type VmHousekeeping } from './housekeeping.ts'
+import { createHypervisorProbe } from './hypervisor.ts'
 import type { InspectOptions, TrackedVm } from './inspect.ts'
-import { openLibvirt } from './libvirt/index.ts'
+import { type Libvirt, openLibvirt } from './libvirt/index.ts'
 import {
   createIncomingMigrations,
   createOutgoingMigrations,
+  MIGRATION_SOCKETS,
+  type MigrationSockets,
   openTlsDirectory,
 } from './migration/index.ts'
 import { openVmSwitchPorts } from './ports.ts'
-import { openVmRecordStore } from './records.ts'
+import { openVmRecordStore, type VmRecordStore } from './records.ts'
 import { createRunPermissions } from './run-permission.ts'
 import { specOf, volumesOf } from './spec.ts'
+import { openVmSystem, type VmSystem } from './system.ts'
 import { createWatchdog, type Watchdog } from './watchdog.ts'
 
 /** Dependencies of the VM driver. */
@@ -46,8 +52,39 @@ export interface VmDriverDeps {
   readonly isEmulatorSound?: boolean
 }
 
+/** The parts of the VM driver that perform I/O. The simulation brings its own. */
+export interface VmBackends {
+  readonly system: VmSystem
+  readonly libvirt: Libvirt
+  readonly notebook: VmRecordStore
+  readonly sockets: MigrationSockets
+  readonly probe: () => Promise<NodeHypervisor>
+  /** The credentials that identify the node to its peers. */
+  readonly proof: () => Promise<PeerCredentials>
+}
+
+/** The backends of a real node. */
+export function openVmBackends(node: VmDriverDeps, context: DriverContext): VmBackends {
+  const { clock, rng } = context
+  const identity = node.identityDirectory && createIdentityStore(node.identityDirectory, rng)
+  const libvirt = openLibvirt(node.libvirtUri, node.runDirectory, clock)
+
+  return {
+    system: openVmSystem(node),
+    libvirt,
+    notebook: openVmRecordStore(node.notesDirectory),
+    sockets: MIGRATION_SOCKETS,
+    probe: createHypervisorProbe(libvirt, node, context),
+    async proof() {
+      const found = identity && (await identity.load())
+      if (found) return found
+      throw new KeelsonError('FAILED_PRECONDITION', 'this node has not joined a cluster')
+    },
+  }
+}
+
 /** The libvirt client, live migration, fencing and the other parts of a node's VM support. */
-export interface VmServices extends InspectOptions {
+export interface VmServices extends InspectOptions, VmBackends {
   readonly tending: VmHousekeeping
   readonly watchdog: Watchdog
 }
@@ -57,28 +94,22 @@ export function createVmServices(
   node: VmDriverDeps,
   vms: ReadonlyMap<string, TrackedVm>,
   { clock, cluster, exclusive, log, rng, signal, wake }: DriverContext,
+  backends: VmBackends,
 ): VmServices {
-  const { deviceDirectory, libvirtUri, runDirectory, runner, sysroot } = node
-  const identity = node.identityDirectory && createIdentityStore(node.identityDirectory, rng)
+  const { libvirtUri, runDirectory, runner, sysroot } = node
   const parts = {
+    ...backends,
     clock,
     log,
     rng,
     runner,
     sysroot,
-    libvirt: openLibvirt(libvirtUri, runDirectory, clock),
-    notebook: openVmRecordStore(node.notesDirectory),
     plugs: openVmSwitchPorts(runner, node.switchSocket),
     firmware: openFirmwareStateStore(node),
     tlsDirectory: openTlsDirectory(node.libvirtRoot ?? sysroot),
     rights: createRunPermissions(vms, cluster, clock),
     onNews: wake,
     run: exclusive,
-    async proof() {
-      const found = identity && (await identity.load())
-      if (found) return found
-      throw new KeelsonError('FAILED_PRECONDITION', 'this node has not joined a cluster')
-    },
   }
   return {
     ...parts,
@@ -94,8 +125,6 @@ export function createVmServices(
     arrivals: createIncomingMigrations({
       ...parts,
       libvirtUri,
-      deviceDirectory,
-      consoleDirectory: runDirectory,
       warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
     }),
     freezer: createFreezer({ ...parts, signal }),

@@ -4,32 +4,23 @@
  * its copy is gone.
  */
 
-import { constants } from 'node:fs'
-import { access, mkdir, open } from 'node:fs/promises'
-import { createConnection } from 'node:net'
-import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { MigrationOrder } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
-import {
-  listenForPeers,
-  type PeerCredentials,
-  type PeerListener,
-  type PeerUpstream,
-} from '../../connection/peers/index.ts'
-import { seedPath, writeSeed } from '../cloud-init/index.ts'
+import type { PeerCredentials, PeerListener, PeerUpstream } from '../../connection/peers/index.ts'
 import { type Libvirt, tapDeviceName } from '../libvirt/index.ts'
 import type { TargetReadiness } from '../migration-state.ts'
-import { findKernelBridges, type VmSwitchPorts } from '../ports.ts'
-import { readBootId, type VmRecordStore } from '../records.ts'
+import type { VmSwitchPorts } from '../ports.ts'
+import type { VmRecordStore } from '../records.ts'
 import { type VmSpec, volumesOf } from '../spec.ts'
-import { readSizes } from '../volumes.ts'
+import type { VmSystem } from '../system.ts'
 import {
   type DirectOffer,
   type MigrationReservation,
   reserveDirectMigration,
 } from './direct-target.ts'
 import { createRpcFilter, watchPrepare } from './rpc-filter.ts'
+import type { MigrationSockets } from './sockets.ts'
 import type { TlsDirectory } from './tls-directory.ts'
 
 /** Options of `createIncomingMigrations`. */
@@ -40,9 +31,8 @@ export interface IncomingMigrationOptions {
   readonly plugs: VmSwitchPorts
   readonly tlsDirectory: TlsDirectory
   readonly clock: Clock
-  readonly deviceDirectory: string
-  readonly consoleDirectory: string
-  readonly sysroot: string
+  readonly system: VmSystem
+  readonly sockets: MigrationSockets
   readonly proof: () => Promise<PeerCredentials>
   /** Runs a task with exclusive access to a VM. */
   readonly run: <T>(uid: string, task: () => Promise<T>) => Promise<T>
@@ -82,12 +72,10 @@ interface Guest extends ExpectedVm {
 
 /** Time allowed for the source node to make contact again, as after an agent restart. */
 const WORD_MS = 15_000
-/** What libvirt listens at, where the daemon is one, and where it is many. */
-const SOCKETS = ['/run/libvirt/libvirt-sock', '/run/libvirt/virtqemud-sock']
 
 /** Creates the target side of a node. */
 export function createIncomingMigrations(options: IncomingMigrationOptions): IncomingMigrations {
-  const { clock, libvirt, notebook, onNews, plugs, proof, run, sysroot, warn } = options
+  const { clock, libvirt, notebook, onNews, plugs, proof, run, sockets, system, warn } = options
   const guests = new Map<string, Guest>()
   const signal = new AbortController()
   let door: Promise<PeerListener | undefined> = Promise.resolve(undefined)
@@ -118,20 +106,13 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       )
     // What is left of an earlier try is older than the guest by now.
     if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
-    for (const { isReadOnly, seed, volume } of spec.disks) {
-      if (seed) await writeSeed(seedPath(options.deviceDirectory, seed.name), seed.files)
-      const mode = isReadOnly ? constants.O_RDONLY : constants.O_RDWR
-      const file = await open(join(options.deviceDirectory, volume), mode).catch(({ code }) => {
-        throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume} (${code})`)
-      })
-      await file.close()
-    }
-    await mkdir(options.consoleDirectory, { recursive: true, mode: 0o700 })
-    const bridges = await findKernelBridges(spec.interfaces, sysroot)
+    for (const disk of spec.disks) await system.prepareIncomingDisk(disk)
+    await system.createConsoleDirectory()
+    const bridges = await system.kernelBridges(spec.interfaces)
     const own = spec.interfaces.filter(({ bridge }) => !bridges.has(bridge))
     await plugs.plug(own, signal.signal)
     await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapDeviceName) })
-    return { sizesBytes: Object.fromEntries(await readSizes(volumesOf(spec), options)) }
+    return { sizesBytes: Object.fromEntries(await system.volumeSizes(volumesOf(spec))) }
   }
 
   /** This node now owns the VM. It is paused until then, so no query is repeated. */
@@ -142,7 +123,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     const { startedAt = clock.now() } = order
     const { starts = 0 } = spec
     const arrival = { ...before.arrival, takenAt: clock.now() }
-    const bootId = await readBootId(sysroot)
+    const bootId = await system.bootId()
     await notebook.write(uid, { ...before, bootId, startedAt, starts, ends: 0, arrival })
     await libvirt.call(signal.signal, 'resume', uid).catch(async (error) => {
       const seen = await libvirt.look(uid, signal.signal)
@@ -178,7 +159,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
   async function connect(guest: Guest, endpoint: string): Promise<PeerUpstream> {
     await checkExpected(guest)
-    const socket = createConnection(await socketOf(options.libvirtUri))
+    const socket = sockets.connect(await sockets.findLibvirtSocket(options.libvirtUri))
     const { order, reservation } = guest
     const release = (): void => void reservation?.release()
     socket.on('data', watchPrepare(release)).once('close', release)
@@ -203,7 +184,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       .then((open) => open?.close())
       .then(async () => {
         if (next === '') return undefined
-        return listenForPeers({
+        return sockets.listenForPeers({
           address: next,
           proof,
           clock,
@@ -261,19 +242,4 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       await door
     },
   }
-}
-
-/** Where the libvirt behind an address listens. */
-async function socketOf(uri: string): Promise<string> {
-  const told = new URL(uri).searchParams.get('socket')
-  if (told) return told
-  for (const path of SOCKETS)
-    if (
-      await access(path).then(
-        () => true,
-        () => false,
-      )
-    )
-      return path
-  throw new KeelsonError('UNAVAILABLE', `libvirt is not listening on any of ${SOCKETS.join(', ')}`)
 }

@@ -8,7 +8,7 @@ import { basename } from 'node:path'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import { backoffMs, createKeyedQueue, sleep } from '@keelson/shared/runtime'
-import { callPeer, type PeerEndpoint } from '../../connection/peers/index.ts'
+import type { PeerEndpoint } from '../../connection/peers/index.ts'
 import type { ObservedDomain } from '../libvirt/index.ts'
 import type { OutgoingMigrationState, TargetReadiness } from '../migration-state.ts'
 import { hasMigratedAway } from './plan.ts'
@@ -86,7 +86,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     for (let failures = 1; ; failures++)
       try {
         const call = { proof: await proof(), clock, signal }
-        return await callPeer(peer, `/machines/${uid}/${word}`, call)
+        return await options.sockets.callPeer(peer, `/machines/${uid}/${word}`, call)
       } catch (error) {
         signal.throwIfAborted()
         const refusal = KeelsonError.from(error)

@@ -3,17 +3,12 @@ import { join } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { sleep } from '@keelson/shared/runtime'
-import {
-  type CallOptions,
-  callPeer,
-  openPeerStream,
-  type PeerEndpoint,
-} from '../../connection/peers/index.ts'
+import type { CallOptions, PeerEndpoint } from '../../connection/peers/index.ts'
 import type { Libvirt } from '../libvirt/index.ts'
-import { isVmProcess } from '../process.ts'
 import type { VmRecordStore } from '../records.ts'
-import { type DirectOptions, type DirectRoute, openDirectRoute } from './direct-source.ts'
-import { openMigrationProxy } from './proxy.ts'
+import type { VmSystem } from '../system.ts'
+import type { DirectOptions, DirectRoute } from './direct-source.ts'
+import type { MigrationSockets } from './sockets.ts'
 
 /** What all transfers of a node share. */
 export interface TransferOptions extends DirectOptions {
@@ -22,8 +17,8 @@ export interface TransferOptions extends DirectOptions {
   readonly log: Pick<Logger, 'warn'>
   /** Where sockets are created. */
   readonly directory: string
-  /** Root of the node's files; "/" except in tests. */
-  readonly sysroot: string
+  readonly system: VmSystem
+  readonly sockets: MigrationSockets
   /** A volume of the VM whose writes do not currently reach `node`, if there is one. */
   readonly findApart: (uid: string, node: string) => Promise<string | undefined>
 }
@@ -49,7 +44,7 @@ const EXIT = { intervalMs: 4, timeoutMs: 1_000 }
 /** If this throws, the guest may be on either node. */
 export async function transferGuest(transfer: Transfer, options: TransferOptions): Promise<void> {
   const { cancel, peer, signal, uid } = transfer
-  const { clock, libvirt, log, notebook, sysroot } = options
+  const { clock, libvirt, log, notebook, sockets, system } = options
   const call = async (): Promise<CallOptions> => ({ proof: await options.proof(), clock, signal })
   let hasProgress = false
 
@@ -69,11 +64,11 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   async function migrate(route?: DirectRoute): Promise<void> {
     const path = join(options.directory, `${uid}.way`)
     const { pid } = await notebook.read(uid)
-    const isKnown = pid !== undefined && (await isVmProcess(uid, pid, sysroot))
+    const isKnown = pid !== undefined && (await system.isProcess(uid, pid))
     let handover: Promise<void> | undefined
-    const proxy = await openMigrationProxy(
+    const proxy = await sockets.openMigrationProxy(
       path,
-      async () => openPeerStream(peer, `/machines/${uid}/rpc`, await call()),
+      async () => sockets.openPeerStream(peer, `/machines/${uid}/rpc`, await call()),
       () => {
         // The caller repeats the handover when libvirt has answered.
         if (isKnown) handover ??= handOver(pid).catch(() => undefined)
@@ -120,8 +115,8 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
   /** Has the target resume the guest as soon as QEMU exits here; libvirt notices 200 ms later. */
   async function handOver(pid: number): Promise<void> {
-    await callPeer(peer, `/machines/${uid}/take`, await call(), async () => {
-      for (let waitedMs = 0; await isVmProcess(uid, pid, sysroot); waitedMs += EXIT.intervalMs) {
+    await sockets.callPeer(peer, `/machines/${uid}/take`, await call(), async () => {
+      for (let waitedMs = 0; await system.isProcess(uid, pid); waitedMs += EXIT.intervalMs) {
         if (waitedMs >= EXIT.timeoutMs)
           throw new KeelsonError('ABORTED', "the VM's QEMU process is still running")
         await sleep(clock, EXIT.intervalMs, signal)
@@ -135,13 +130,13 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   async function prepareRetry(): Promise<boolean> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
     if (seen?.power.is !== 'Running' || notes.hasLeft) return false
-    await callPeer(peer, `/machines/${uid}/expect`, await call())
+    await sockets.callPeer(peer, `/machines/${uid}/expect`, await call())
     return true
   }
 
   let route: DirectRoute | undefined
   try {
-    route = await openDirectRoute(uid, peer, options, cancel.signal)
+    route = await sockets.openDirectRoute(uid, peer, options, cancel.signal)
     await migrate(route).finally(route.release)
   } catch (error) {
     // If memory was flowing, the route works and the relay would do no better.
