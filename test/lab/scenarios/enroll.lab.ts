@@ -187,7 +187,7 @@ describe('a bare host', () => {
     )
     expect([bad.code, bad.stderr]).toEqual([
       6,
-      expect.stringContaining('was rolled back to its previous agent'),
+      expect.stringContaining('node/n1 failed, and was rolled back'),
     ])
     expect(await host.ok(`sha256sum ${AGENT}`)).toBe(digest)
   })

@@ -8,7 +8,7 @@ import {
   findRelease,
   lockServer,
   setUpControlPlane,
-} from '@keelson/cli/control-plane'
+} from '@keelson/cli/servers'
 import type { Session } from '@keelson/cli/verb'
 import { connectSsh } from '@keelson/shared/exec'
 import { systemClock } from '@keelson/shared/runtime'

@@ -6,7 +6,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { installHostNat } from '../../../cli/src/setup/index.ts'
+import { installHostNat } from '../../../cli/src/servers/index.ts'
 import type { Containers } from '../containers.ts'
 import { build, startFreshContainers } from '../fresh-containers.ts'
 

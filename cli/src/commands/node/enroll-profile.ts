@@ -7,7 +7,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { CONFORMANT } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { Progress } from '../../output/index.ts'
-import type { Check } from '../../ssh/index.ts'
+import type { Check } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 

@@ -12,21 +12,23 @@ import { checkName, nodeNameOf } from '@keelson/shared/model'
 import { rowView } from '../../resource/index.ts'
 import {
   agentFlag,
+  aptInstall,
   checkServer,
   connectHost,
   type DesiredInstallation,
   deliverAgent,
+  type EnrollmentSurvey,
+  enrollmentSections,
   findAgent,
   followAgent,
-  installPackages,
   type Presence,
   parseSshAddress,
   preflight,
   readUnit,
   recordNode,
+  refuseFailures,
   renderSettings,
   type Step,
-  type Survey,
   sshLoginFlags,
   sshUrl,
   startAgent,
@@ -35,7 +37,7 @@ import {
   TOKEN_FILE,
   writeService,
   writeToken,
-} from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 import {
   argument,
   defineVerb,
@@ -48,7 +50,7 @@ import {
 } from '../../verb/index.ts'
 import { findNode, untilHealthy } from './agent-health.ts'
 import { assignProfile, checkProfile } from './enroll-profile.ts'
-import { describeEnrollment, type Enrollment, enrollmentView } from './enrollment-view.ts'
+import { describeEnrollment, enrollmentView } from './enrollment-view.ts'
 import { nodeKind } from './kind.ts'
 
 /** Allows for uploading 50 MB and starting the agent on a slow node. */
@@ -104,7 +106,10 @@ export const enroll = defineVerb({
     session.progress.show(`checking ${sshUrl(address)}`)
     const host = await connectHost(session, address, flags)
     try {
-      const survey = await surveyHost(host, servers, () => session.terminal.clock.now())
+      const survey = await surveyHost(
+        host,
+        enrollmentSections(servers, () => session.terminal.clock.now()),
+      )
       const node = checkName('node', survey.agent.node || flags.name || nodeNameOf(survey.hostName))
       const settings = renderSettings({ servers, node, labels: flags.label })
       const { installPackages, reinstalled } = flags
@@ -120,7 +125,7 @@ export const enroll = defineVerb({
       const enrollment = { node, survey, checks, steps: stepsToJoin(survey, wish) }
       if (flags.dryRun) await session.print(enrollmentView(enrollment))
       else for (const line of describeEnrollment(enrollment)) session.progress.note(line)
-      refuseFailed(enrollment)
+      refuseFailures(checks, `${node} cannot join: preflight checks failed`)
       if (flags.dryRun) return
       let joined = await runEnrollment(session, host, enrollment, wish)
       await recordNode(session.terminal, node, sshUrl(address))
@@ -139,19 +144,11 @@ export function presenceOf(node: Node | undefined): Presence {
   return node.status?.phase === NodePhase.NODE_PHASE_ONLINE ? 'online' : 'away'
 }
 
-function refuseFailed({ checks, node }: Enrollment): void {
-  const failed = checks.filter(({ result }) => result === 'fails')
-  if (failed.length === 0) return
-  throw new KeelsonError('FAILED_PRECONDITION', `${node} cannot join: preflight checks failed`, {
-    details: failed.map(({ name, text }) => `${name}: ${text}`),
-  })
-}
-
 /** Performs the steps, and waits until the node is online. */
 export async function runEnrollment(
   session: Session,
   host: RemoteHost,
-  { node, steps, survey }: { node: string; steps: readonly Step[]; survey: Survey },
+  { node, steps, survey }: { node: string; steps: readonly Step[]; survey: EnrollmentSurvey },
   wish: DesiredInstallation,
 ): Promise<Node> {
   const { progress, terminal } = session
@@ -159,7 +156,7 @@ export async function runEnrollment(
   const timeoutMs = session.givenTimeoutMs ?? PATIENCE_MS
   const done = new AbortController()
   const actions: Readonly<Record<Step, () => Promise<void>>> = {
-    packages: () => installPackages(session, host, survey.missingPackages),
+    packages: () => aptInstall(host, survey.missingPackages, progress.show),
     agent: () => deliverAgent(session, host, wish.agent),
     service: () => writeService(host, wish),
     async revoke() {

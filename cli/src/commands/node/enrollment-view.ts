@@ -11,16 +11,16 @@ import {
 } from '../../output/index.ts'
 import {
   type Check,
+  type DiskFacts,
+  type EnrollmentSurvey,
   STEP_TEXTS,
   type Step,
-  type Survey,
-  type SurveyedDisk,
-} from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 
 /** A node that is being enrolled. */
 export interface Enrollment {
   readonly node: string
-  readonly survey: Survey
+  readonly survey: EnrollmentSurvey
   readonly checks: readonly Check[]
   readonly steps: readonly Step[]
 }
@@ -28,8 +28,14 @@ export interface Enrollment {
 /** The result of a dry run. */
 export function enrollmentView(enrollment: Enrollment): View {
   const { checks, node, steps, survey } = enrollment
+  const disks = survey.disks.map(({ content, model, name, sizeBytes }) => ({
+    name,
+    sizeBytes,
+    model,
+    content,
+  }))
   return {
-    json: { node, checks, steps, disks: survey.disks },
+    json: { node, checks, steps, disks },
     names: [`node/${node}`],
     human: ({ paint }) =>
       `${describeEnrollment(enrollment, paint).join('\n')}\nDry run: nothing was changed.\n`,
@@ -56,12 +62,12 @@ export function describeEnrollment(
 const TONES: Readonly<Record<string, Tone>> = { ok: 'good', warning: 'warning', fails: 'bad' }
 
 const checkColumns: readonly Column<Check>[] = [
-  { title: 'CHECK', cell: ({ name }) => name },
+  { title: 'CHECK', cell: ({ name = '' }) => name },
   { title: 'RESULT', cell: ({ result }) => result, tone: (text) => TONES[text] ?? 'plain' },
   { title: 'FOUND', cell: ({ text }) => text },
 ]
 
-const diskColumns: readonly Column<SurveyedDisk>[] = [
+const diskColumns: readonly Column<DiskFacts>[] = [
   { title: 'DISK', cell: ({ name }) => name },
   { title: 'SIZE', cell: ({ sizeBytes }) => size(sizeBytes), right: true },
   { title: 'MODEL', cell: ({ model }) => model },

@@ -2,7 +2,7 @@
 import { usageError } from '../../errors/index.ts'
 import { plainTable, renderTable } from '../../output/index.ts'
 import { listView } from '../../resource/index.ts'
-import { sshLoginFlags } from '../../ssh/index.ts'
+import { sshLoginFlags } from '../../servers/index.ts'
 import {
   defineVerb,
   mutationFlags,

@@ -5,7 +5,7 @@ import type { SshAddress } from '@keelson/shared/exec'
 import { isTalos, RACK_LABEL } from '@keelson/shared/model'
 import { listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
-import { parseSshAddress, readKnownHosts } from '../../ssh/index.ts'
+import { parseSshAddress, readKnownHosts } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 

@@ -12,16 +12,17 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { type Client, listPages } from '../../client/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { removeSetup } from '../../setup/index.ts'
 import {
+  agentSection,
   connectHost,
   listTaggedStorage,
   recordNode,
   removeAgent,
+  removeSetup,
   type SurveyedAgent,
   sshLoginFlags,
   surveyHost,
-} from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 import { argument, defineVerb, mutationFlags } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 import { addressOfNode } from './targets.ts'
@@ -45,7 +46,7 @@ export const unenroll = defineVerb({
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
     const host = await connectHost(session, await addressOfNode(session, name), flags)
     try {
-      const found = await surveyHost(host, [], () => clock.now())
+      const found = await surveyHost(host, [agentSection])
       requireExpectedNode(found.agent, name, status?.clusterId ?? '')
       const things = await listTaggedStorage(host)
       if (things.length > 0)

@@ -1,7 +1,7 @@
 import { Node, NodePhase } from '@keelson/shared/api'
 import { describe, expect, it } from 'vitest'
 import { sampleNode } from '../../testing/index.ts'
-import { stepsToUpgrade } from './upgrade.ts'
+import { needsUpgrade } from './upgrade.ts'
 
 describe('an upgrade', () => {
   const found = {
@@ -17,11 +17,11 @@ describe('an upgrade', () => {
   const wanted = { clusterId: 'c1', digest: 'new' }
 
   it.each([
-    ['another agent', { digest: 'old' }, ['agent', 'start']],
-    ['one that was sent, but not started', { isCurrent: false }, ['start']],
-    ['this agent', {}, []],
-  ])('of a host with %s (%j) takes %j', (_, changes, steps) => {
-    expect(stepsToUpgrade('n1', sampleNode(), { ...found, ...changes }, wanted)).toEqual(steps)
+    ['another agent', { digest: 'old' }, true],
+    ['one that was sent, but not started', { isCurrent: false }, true],
+    ['this agent', {}, false],
+  ])('of a host with %s (%j) is needed: %j', (_, changes, isNeeded) => {
+    expect(needsUpgrade('n1', sampleNode(), { ...found, ...changes }, wanted)).toEqual(isNeeded)
   })
 
   const offline = Node.fromPartial({ status: { phase: NodePhase.NODE_PHASE_OFFLINE } })
@@ -35,12 +35,12 @@ describe('an upgrade', () => {
       'the server at the SSH address of node "n1" is not enrolled',
     ],
   ])('is refused for a host that %s', (_, node, name, message) => {
-    expect(() => stepsToUpgrade('n1', node, { ...found, node: name }, wanted)).toThrow(message)
+    expect(() => needsUpgrade('n1', node, { ...found, node: name }, wanted)).toThrow(message)
   })
 
   it('is refused for a host of the same name in another cluster', () => {
     const other = { ...found, clusterId: 'c2' }
-    expect(() => stepsToUpgrade('n1', sampleNode(), other, wanted)).toThrow(
+    expect(() => needsUpgrade('n1', sampleNode(), other, wanted)).toThrow(
       'the server at the SSH address of node "n1" is n1 of another cluster, c2',
     )
   })

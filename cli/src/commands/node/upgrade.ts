@@ -1,23 +1,25 @@
 /** `keelson node upgrade`: upgrade node agents one at a time (rolling upgrade). */
 import { ClusterServiceService, type Node, NodePhase } from '@keelson/shared/api'
-import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import type { RemoteHost, SshAddress } from '@keelson/shared/exec'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { SshAddress } from '@keelson/shared/exec'
 import { listView } from '../../resource/index.ts'
 import {
   AGENT_DIRECTORY,
   agentFlag,
+  agentSection,
+  agentService,
   connectHost,
-  deliverAgent,
   findAgent,
-  hasAgent,
+  type NamedHost,
+  NODE_REPAIRS,
   type PackedAgent,
-  restoreAgent,
+  repairNode,
   type SshLoginValues,
   type SurveyedAgent,
   sshLoginFlags,
-  startAgent,
   surveyHost,
-} from '../../ssh/index.ts'
+  upgradeService,
+} from '../../servers/index.ts'
 import {
   defineVerb,
   mutationFlags,
@@ -25,7 +27,7 @@ import {
   type Session,
   toggle,
 } from '../../verb/index.ts'
-import { findNode, type ReadyVolumes, readyVolumes, untilHealthy } from './agent-health.ts'
+import { findNode, readyVolumes, untilHealthy } from './agent-health.ts'
 import { nodeKind } from './kind.ts'
 import { addressOfNode, chosenNodes } from './targets.ts'
 import { requireExpectedNode } from './unenroll.ts'
@@ -62,16 +64,16 @@ export const upgrade = defineVerb({
 })
 
 /**
- * The remaining steps until a node runs the agent with that digest; an earlier upgrade may have
+ * Whether a node does not yet run the agent with that digest; an earlier upgrade may have
  * been interrupted. Throws FAILED_PRECONDITION if the SSH host is a different node, or the node is
  * not online.
  */
-export function stepsToUpgrade(
+export function needsUpgrade(
   name: string,
   node: Node | undefined,
   found: SurveyedAgent,
   { clusterId, digest }: { readonly clusterId: string; readonly digest: string },
-): ('agent' | 'start')[] {
+): boolean {
   requireExpectedNode(found, name, clusterId)
   if (found.node === '')
     throw new KeelsonError(
@@ -89,8 +91,7 @@ export function stepsToUpgrade(
         ],
       },
     )
-  if (found.digest !== digest) return ['agent', 'start']
-  return found.isCurrent ? [] : ['start']
+  return found.digest !== digest || !found.isCurrent
 }
 
 /** Upgrades one node, or rolls it back and raises ABORTED. Undefined if nothing was done. */
@@ -100,7 +101,7 @@ export async function upgradeAgent(
   agent: PackedAgent,
   flags: SshLoginValues & { readonly dryRun: boolean; readonly address?: SshAddress },
 ): Promise<Node | undefined> {
-  const { progress, terminal } = session
+  const { progress } = session
   const client = await session.client()
   const host = await connectHost(
     session,
@@ -108,58 +109,42 @@ export async function upgradeAgent(
     flags,
   )
   try {
-    const found = await surveyHost(host, [], () => terminal.clock.now())
+    const found = await surveyHost(host, [agentSection])
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
-    const steps = stepsToUpgrade(name, await findNode(client, name), found.agent, {
+    const isOutdated = needsUpgrade(name, await findNode(client, name), found.agent, {
       clusterId: status?.clusterId ?? '',
       digest: agent.digest,
     })
-    if (steps.length === 0) {
-      progress.note(`node/${name} has this agent already`)
-      return undefined
-    }
-    if (flags.dryRun) {
-      progress.note(`node/${name} would be upgraded`)
-      return undefined
-    }
-    const volumes = await readyVolumes(client, name)
-    // Sent again, it would take the place of the former agent, too.
-    if (steps.includes('agent')) await deliverAgent(session, host, agent)
-    const upgraded = await startOrRestore(session, host, { agent, name, volumes })
-    progress.note(`node/${name} upgraded, ${volumes.size} volumes ready as before`)
+
+    const server = { host, name }
+    const repairs = Object.groupBy(NODE_REPAIRS, ({ when }) => when)
+    await repairNode(session, server, repairs['before-agent'] ?? [], flags.dryRun)
+
+    let upgraded: Node | undefined
+    if (!isOutdated) progress.note(`node/${name} has this agent already`)
+    else if (flags.dryRun) progress.note(`node/${name} would be upgraded`)
+    else upgraded = await replaceAgent(session, server, agent)
+
+    await repairNode(session, server, repairs['after-agent'] ?? [], flags.dryRun)
     return upgraded
   } finally {
     host.close()
   }
 }
 
-async function startOrRestore(
+async function replaceAgent(
   session: Session,
-  host: RemoteHost,
-  wanted: { readonly agent: PackedAgent; readonly name: string; readonly volumes: ReadyVolumes },
-): Promise<Node> {
-  const { agent, name, volumes } = wanted
-  const timeoutMs = session.givenTimeoutMs ?? PATIENCE_MS
-  try {
-    await startAgent(host)
-    const node = await untilHealthy(session, name, volumes, timeoutMs)
-    if (await hasAgent(host, agent)) return node
-    throw new KeelsonError(
-      'ABORTED',
-      'the new agent kept exiting, so the node rolled back to the previous one',
-    )
-  } catch (error) {
-    if (session.terminal.signal.aborted) throw error
-    session.progress.warn(`node/${name}: ${errorChain(error)}; rolling back to the previous agent`)
-    await restoreAgent(host)
-    await startAgent(host)
-    const after = await untilHealthy(session, name, volumes, timeoutMs).then(
-      () => 'the node has recovered',
-      (problem) => `the previous agent also fails: ${errorChain(problem)}`,
-    )
-    const { details } = KeelsonError.from(error)
-    throw new KeelsonError('ABORTED', `node/${name} was rolled back to its previous agent`, {
-      details: [errorChain(error), ...details, after, 'the remaining nodes were not upgraded'],
-    })
-  }
+  server: NamedHost,
+  agent: PackedAgent,
+): Promise<Node | undefined> {
+  const { name } = server
+  const client = await session.client()
+  const volumes = await readyVolumes(client, name)
+  const untilWorking = (): Promise<Node> =>
+    untilHealthy(session, name, volumes, session.givenTimeoutMs ?? PATIENCE_MS)
+
+  await upgradeService(session, server, agentService(session, server, agent, untilWorking))
+
+  session.progress.note(`node/${name} upgraded, ${volumes.size} volumes ready as before`)
+  return findNode(client, name)
 }

@@ -14,24 +14,29 @@ import { type Client, listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { cidrContains } from '../../resource/index.ts'
 import {
-  askForDrbd,
+  agentFlag,
   checkAddresses,
   checkConnectivity,
   checkDiskAnswers,
   checkDistinct,
+  checkServer,
   checkSuitable,
   checkUplinkInterface,
+  chooseDrbd,
   confirmPlan,
   createReport,
-  findPackageFiles,
+  type DrbdSource,
+  findAgent,
   NAT_BRIDGE,
   onEachServer,
   openServers,
+  type PackedAgent,
   type Planned,
-  planDrbd,
   planServer,
   planView,
+  preflight,
   type Report,
+  recordNode,
   refuseFailures,
   type Server,
   type ServerAnswers,
@@ -39,15 +44,7 @@ import {
   serverFlags,
   UPLINK_BRIDGE,
   writeRecord,
-} from '../../setup/index.ts'
-import {
-  agentFlag,
-  checkServer,
-  findAgent,
-  type PackedAgent,
-  preflight,
-  recordNode,
-} from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 import {
   defineVerb,
   mutationFlags,
@@ -122,27 +119,30 @@ export const add = defineVerb({
     using cleanup = new DisposableStack()
     const report = createReport()
     const opened = await openServers(session, urls, { login: flags, coordinators, report, cleanup })
-    if (opened.length === 0) refuseFailures(report)
+    if (opened.length === 0) refuseFailures(report.problems)
     const servers = opened.map((one) => asCandidate(one, name, cluster))
     let answers: AddAnswers = flags
     if (cluster.drbdVersion.startsWith('8.')) answers = { ...answers, drbd: answers.drbd ?? '8.4' }
-    if (!flags.yes) answers = await askForDrbd(session, servers, answers)
-    const files = await findPackageFiles(session, answers.drbdPackage)
+
     const agent = await findAgent(session, flags.agent)
-    const plan = planAddition(servers, cluster, answers, agent, report)
+    const planned = planAddition(servers, cluster, answers, agent, report)
     using logins = createLogins(session, { ...flags, ssh: [] })
-    const existing = await openExistingNodes(session, logins, cluster, plan.servers)
-    await checkConnectivity(plan.servers, report, existing)
+    const existing = await openExistingNodes(session, logins, cluster, planned)
+    await checkConnectivity(planned, report, existing)
+
+    const { drbd } = await chooseDrbd(session, planned, answers, report, !flags.yes)
+    if (drbd) checkDrbdVersion(drbd.source, cluster, report)
+    const plan: SetupPlan<Server> = { servers: planned, drbd: drbd?.source }
     session.progress.clear()
     if (flags.dryRun) await session.print(planView(plan, report.problems))
-    refuseFailures(report)
+    refuseFailures(report.problems)
     if (flags.dryRun) return
 
-    const pending = plan.servers.filter((one) => !one.facts.record?.isComplete)
+    const pending = plan.servers.filter((one) => !one.survey.record?.isComplete)
     if (pending.length > 0) await confirmPlan(session, plan, report, answers, flags.yes)
     const api = { ...withRetries(session, client), servers: async () => coordinators }
     await extendNatRules(session, [...existing, ...servers], plan.servers)
-    await addServers(api, pending, cluster, answers, { agent, drbd: { source: plan.drbd!, files } })
+    await addServers(api, pending, cluster, answers, { agent, drbd: drbd! })
     for (const server of servers) await recordNode(session.terminal, server.name, server.ssh)
     for (const server of plan.servers) warnOfLostMember(session, server, cluster)
     const nodes = plan.servers.map((one) => ({ name: one.name, changed: pending.includes(one) }))
@@ -159,10 +159,13 @@ export const add = defineVerb({
 
 function warnOfLostMember(
   { progress }: Session,
-  { controlPlane, name, plan, ssh }: Planned,
+  { name, plan, ssh, survey }: Planned,
   { failedMembers }: ExistingCluster,
 ): void {
-  if (!controlPlane.isManaged && [name, plan.address].some((one) => failedMembers.includes(one)))
+  if (
+    !survey.controlPlane.isManaged &&
+    [name, plan.address].some((one) => failedMembers.includes(one))
+  )
     progress.warn(
       `the etcd member of ${name} is still down; run: keelson cluster coordinator replace ${name} ${ssh}`,
     )
@@ -207,10 +210,10 @@ async function readCluster(client: Client): Promise<ExistingCluster> {
 
 /** Applies --name to a new server, and forgets the plan of a node that the cluster has deleted. */
 function asCandidate(server: Server, name: string | undefined, cluster: ExistingCluster): Server {
-  const { facts, survey } = server
-  if (facts.record?.isComplete && !nodeOf(cluster, server))
-    return { ...server, facts: { ...facts, record: undefined } }
-  return name && !facts.record && !survey.agent.node ? { ...server, name } : server
+  const { survey } = server
+  if (survey.record?.isComplete && !nodeOf(cluster, server))
+    return { ...server, survey: { ...survey, record: undefined } }
+  return name && !survey.record && !survey.agent.node ? { ...server, name } : server
 }
 
 function nodeOf({ nodes }: ExistingCluster, { name }: Server): Node | undefined {
@@ -232,13 +235,13 @@ function planAddition(
   answers: AddAnswers,
   agent: PackedAgent,
   report: Report,
-): SetupPlan<Server> {
-  const { clusterId, drbdVersion } = cluster
+): Planned<Server>[] {
+  const { clusterId } = cluster
   const { reinstalled } = answers
   const uplink = uplinkOf(cluster, answers)
   const build = { agent, machine: AGENT_MACHINE }
   const servers = surveyed.map((server) => {
-    const { controlPlane, facts, name, survey } = server
+    const { name, survey } = server
     const node = nodeOf(cluster, server)
     const role = node?.spec?.witness ? 'witness' : 'node'
     const replicationNetwork = answers.replicationNetwork ?? replicationSubnetOf(server, cluster)
@@ -255,13 +258,13 @@ function planAddition(
       reinstalled,
       presence: presenceOf(node),
     }))
-      if (['agent', 'name'].includes(check.name) && check.result !== 'ok')
+      if (['agent', 'name'].includes(check.name ?? '') && check.result !== 'ok')
         report.fail(name, `${check.name}: ${check.text}`)
     if (survey.unreachable.length > 0)
       report.fail(name, `cannot reach ${survey.unreachable.join(', ')}; check the firewalls`)
-    if (controlPlane.clusterId !== '' && controlPlane.clusterId !== clusterId)
-      report.fail(name, `is a coordinator of another cluster, ${controlPlane.clusterId}`)
-    if (facts.record?.cluster && !facts.record.isComplete)
+    if (survey.controlPlane.clusterId !== '' && survey.controlPlane.clusterId !== clusterId)
+      report.fail(name, `is a coordinator of another cluster, ${survey.controlPlane.clusterId}`)
+    if (survey.record?.cluster && !survey.record.isComplete)
       report.fail(
         name,
         'is part of an unfinished cluster init; repeat that, or run keelson cluster reset',
@@ -271,18 +274,24 @@ function planAddition(
   })
   checkDistinct(servers, report)
   checkDiskAnswers(servers, answers, report)
-  const drbd = planDrbd(servers, answers, report)
-  if (drbd && drbdVersion && (drbd === '8.4') !== drbdVersion.startsWith('8.'))
+  return servers
+}
+
+function checkDrbdVersion(
+  drbd: DrbdSource,
+  { drbdVersion }: ExistingCluster,
+  report: Report,
+): void {
+  if (drbdVersion && (drbd === '8.4') !== drbdVersion.startsWith('8.'))
     report.fail(
       '',
       `the cluster uses DRBD ${drbdVersion}, and all nodes need the same major version`,
     )
-  return { servers, drbd }
 }
 
 /** The server's subnet in which the other nodes replicate. */
-function replicationSubnetOf({ facts }: Server, { nodes }: ExistingCluster): string | undefined {
-  return facts.links
+function replicationSubnetOf({ survey }: Server, { nodes }: ExistingCluster): string | undefined {
+  return survey.links
     .flatMap(({ addresses }) => addresses)
     .find((cidr) =>
       nodes.some(({ status }) => cidrContains(cidr, status?.replication?.address ?? '')),
@@ -299,8 +308,8 @@ async function addServers(
   const { clusterId } = cluster
   const { agent, drbd } = software
   const hasNat = cluster.natNodes.length > 0 && answers.uplink !== 'none'
-  const record = ({ facts, host, plan }: Planned<Server>, isComplete: boolean): Promise<void> =>
-    writeRecord(host, { ...facts.record, server: plan, drbd: drbd.source, isComplete })
+  const record = ({ host, plan, survey }: Planned<Server>, isComplete: boolean): Promise<void> =>
+    writeRecord(host, { ...survey.record, server: plan, drbd: drbd.source, isComplete })
   await onEachServer(api, servers, async (server, own) => {
     await record(server, false)
     await prepareServer(own, server, software)

@@ -4,7 +4,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { type Client, createClient } from '../../client/index.ts'
 import { type Credentials, parseContexts } from '../../context/index.ts'
 import { duration } from '../../output/index.ts'
-import type { Server } from '../../setup/index.ts'
+import type { Server } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 
 const STEP_TIMEOUT_MS = 600_000

@@ -12,7 +12,7 @@ import {
 } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
-import type { Answers, InitPlan } from '../../setup/index.ts'
+import type { Answers, InitPlan } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { readKeys } from '../cloud-init/ssh-keys.ts'
 import { DEFAULT_NAME } from './nodes.ts'

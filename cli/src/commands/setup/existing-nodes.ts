@@ -1,10 +1,13 @@
 /** Logs in to a cluster's nodes, which test the ports of new servers and keep VMs from them. */
 import { type Node, NodePhase } from '@keelson/shared/api'
 import { errorChain } from '@keelson/shared/errors'
-import type { NamedHost } from '../../control-plane/index.ts'
 import { cidrContains } from '../../resource/index.ts'
-import { type Planned, protectSubnets } from '../../setup/index.ts'
-import { readKnownHosts } from '../../ssh/index.ts'
+import {
+  type NamedHost,
+  type Planned,
+  protectSubnets,
+  readKnownHosts,
+} from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import type { Logins } from '../cluster/lifecycle/index.ts'
 import { subnetsOf } from './networks.ts'

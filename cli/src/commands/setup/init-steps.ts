@@ -4,20 +4,21 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 import { type Credentials, saveCredentials } from '../../context/index.ts'
 import {
+  type Answers,
   type ControlPlaneServer,
   deliverRelease,
-  type Release,
-  setUpControlPlane,
-} from '../../control-plane/index.ts'
-import {
-  type Answers,
   type InitPlan,
+  installStateBackups,
   onEachServer,
   type Planned,
+  type Release,
+  recordNode,
+  runStateBackup,
+  SETTINGS_FILE,
   type Server,
+  setUpControlPlane,
   writeRecord,
-} from '../../setup/index.ts'
-import { installStateBackups, recordNode, runStateBackup, SETTINGS_FILE } from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { untilHealthy } from '../node/agent-health.ts'
 import { readCredentials, sessionFor } from './api-session.ts'
@@ -75,7 +76,7 @@ export async function buildCluster(
   await record(false)
   await extendNatRules(session, servers, servers)
   await onEachServer(session, servers, async (server, own) => {
-    const needsRelease = server.plan.role !== 'node' && !server.controlPlane.isManaged
+    const needsRelease = server.plan.role !== 'node' && !server.survey.controlPlane.isManaged
     await Promise.all([
       prepareServer(own, server, inputs),
       needsRelease && deliverRelease(server.host, release),
@@ -100,8 +101,8 @@ export async function buildCluster(
   return { api, context }
 }
 
-function isNew({ facts }: Planned): boolean {
-  return !facts.record?.isComplete
+function isNew({ survey }: Planned): boolean {
+  return !survey.record?.isComplete
 }
 
 /** Saves the context and the nodes' SSH addresses. Without credentials, fetches them over SSH. */

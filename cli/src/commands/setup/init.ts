@@ -1,32 +1,31 @@
 /** `keelson cluster init`: check Debian servers, confirm a plan and build a cluster from them. */
-import {
-  checkControlPlane,
-  findRelease,
-  RELEASE_DIRECTORY,
-  releaseFlag,
-} from '../../control-plane/index.ts'
 import { usageError } from '../../errors/index.ts'
 import {
   type Answers,
-  askForDrbd,
+  agentFlag,
   askForUplink,
   checkAddresses,
   checkConnectivity,
+  checkControlPlane,
   checkSuitable,
+  chooseDrbd,
   clusterFlags,
   confirmPlan,
   createReport,
-  findPackageFiles,
+  findAgent,
+  findRelease,
   type InitPlan,
   openServers,
+  type PackedAgent,
   planInit,
   planView,
+  RELEASE_DIRECTORY,
   type Report,
   refuseFailures,
+  releaseFlag,
   type Server,
   withAnswersFile,
-} from '../../setup/index.ts'
-import { agentFlag, findAgent, type PackedAgent } from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 import { defineVerb, mutationFlags, optionalArguments, text, toggle } from '../../verb/index.ts'
 import { AGENT_MACHINE } from '../node/enroll.ts'
 import { programVersion } from '../version/index.ts'
@@ -74,19 +73,23 @@ export const init = defineVerb({
     using cleanup = new DisposableStack()
     const report = createReport()
     const servers = await openServers(session, urls, { login: answers, report, cleanup })
-    if (servers.length === 0) refuseFailures(report)
-    if (!flags.yes)
-      answers = await askForUplink(session, servers, await askForDrbd(session, servers, answers))
-    const files = await findPackageFiles(session, answers.drbdPackage)
-    const plan = planInit(servers, answers, report)
+    if (servers.length === 0) refuseFailures(report.problems)
+    if (!flags.yes) answers = await askForUplink(session, servers, answers)
+
     const agent = await findAgent(session, flags.agent)
+    const draft = planInit(servers, answers, report)
     session.progress.show('checking the network')
-    await checkPlan(plan, agent, report)
+    await checkPlan(draft, agent, report)
+    const chosen = await chooseDrbd(session, draft.servers, answers, report, !flags.yes)
     session.progress.clear()
+
+    // The DRBD version limits the replicas. The report already has the plan's problems.
+    answers = chosen.answers
+    const plan = planInit(servers, answers, createReport())
     if (publicKeys.length === 0 && !plan.previous)
       report.warn('', 'you have no public SSH key for VMs; run ssh-keygen, or pass --ssh-key')
     if (flags.dryRun) await session.print(planView(plan, report.problems))
-    refuseFailures(report)
+    refuseFailures(report.problems)
     if (flags.dryRun) return
     if (plan.isComplete) {
       const { api, context } = await openCluster(session, plan, undefined, cleanup)
@@ -95,7 +98,7 @@ export const init = defineVerb({
 
     await confirmPlan(session, plan, report, answers, flags.yes)
     const release = await findRelease(session, flags.release)
-    const inputs = { agent, release, drbd: { source: plan.drbd!, files }, answers, publicKeys }
+    const inputs = { agent, release, drbd: chosen.drbd!, answers, publicKeys }
     const { api, context } = await buildCluster(session, plan, inputs, cleanup)
     await printOutcome(api, plan, context)
   },
@@ -120,9 +123,9 @@ async function checkPlan(
 ): Promise<void> {
   for (const server of plan.servers)
     checkSuitable(server, server.plan, { agent, machine: AGENT_MACHINE }, report)
-  if (changesControlPlane(plan))
-    for (const { server, text } of await checkControlPlane(controlPlaneOf(plan)))
-      report.fail(server, text)
+  if (changesControlPlane(plan)) {
+    for (const check of await checkControlPlane(controlPlaneOf(plan))) report.add(check)
+  }
   if (plan.previous && changesControlPlane(plan)) await checkVersions(plan, report)
   await checkConnectivity(plan.servers, report)
 }

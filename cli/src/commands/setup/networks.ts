@@ -24,14 +24,13 @@ import {
   type NetworkPlan,
   overlaps,
   type Planned,
+  probeSsh,
   rangesOutside,
   type Server,
-  scanHostKey,
   subnetOf,
   UPLINK_BRIDGE,
   type Uplink,
-} from '../../setup/index.ts'
-import { parseSshAddress } from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { waitForBridge } from '../bridge/wait.ts'
 import { untilResolved } from './api-session.ts'
@@ -95,7 +94,7 @@ export async function connectBridge(
       return phase === BridgePhase.BRIDGE_PHASE_READY ? '' : message || 'the bridge is not ready'
     })
     await untilResolved({ ...session, timeoutMs: SSH_TIMEOUT_MS }, () =>
-      scanHostKey(parseSshAddress(ssh), session.terminal.signal).then(() => '', errorChain),
+      probeSsh(session, ssh).then(() => '', errorChain),
     )
   } catch (error) {
     await client.call(deleteBridge, DeleteBridgeRequest.fromPartial(key))

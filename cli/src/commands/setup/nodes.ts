@@ -7,21 +7,19 @@ import {
 } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import {
-  type DrbdSource,
+  type DrbdChoice,
+  deliverAgent,
   EMULATION_LABEL,
   installSoftware,
-  type Planned,
-  type Server,
-  type ServerAnswers,
-  wipesDisks,
-} from '../../setup/index.ts'
-import {
-  deliverAgent,
   type PackedAgent,
+  type Planned,
   readUnit,
   renderSettings,
+  type Server,
+  type ServerAnswers,
   stepsToJoin,
-} from '../../ssh/index.ts'
+  wipesDisks,
+} from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { findNode } from '../node/agent-health.ts'
 import { AGENT_MACHINE, presenceOf, runEnrollment } from '../node/enroll.ts'
@@ -35,7 +33,7 @@ export const DEFAULT_NAME = 'default'
 /** What is installed on every server. */
 export interface NodeSoftware {
   readonly agent: PackedAgent
-  readonly drbd: { readonly source: DrbdSource; readonly files: readonly string[] }
+  readonly drbd: DrbdChoice
 }
 
 /** How a server joins. */

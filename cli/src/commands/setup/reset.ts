@@ -15,7 +15,6 @@ import {
   VolumeServiceService,
 } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
-import { retireServer } from '../../control-plane/index.ts'
 import {
   checkAddresses,
   createReport,
@@ -24,13 +23,16 @@ import {
   onEachServer,
   openServers,
   type Report,
+  recordNode,
   refuseFailures,
+  removeAgent,
   removeSetup,
+  removeStateBackups,
   requireConsent,
+  retireServer,
   type Server,
   UPLINK_BRIDGE,
-} from '../../setup/index.ts'
-import { recordNode, removeAgent, removeStateBackups } from '../../ssh/index.ts'
+} from '../../servers/index.ts'
 import { defineVerb, mutationFlags, restArguments, type Session, toggle } from '../../verb/index.ts'
 import { waitForPool } from '../pool/wait.ts'
 import { readCredentials, sessionFor, untilResolved } from './api-session.ts'
@@ -65,24 +67,24 @@ export const reset = defineVerb({
       cleanup,
     })
     for (const server of all) checkResettable(server, all, flags.force, report)
-    refuseFailures(report)
-    const servers = all.filter(({ facts }) => facts.record)
+    refuseFailures(report.problems)
+    const servers = all.filter(({ survey }) => survey.record)
     const enrolled = servers.filter(({ survey }) => survey.agent.clusterId !== '' && !flags.force)
     const credentials = enrolled.length > 0 ? await readCredentials(servers) : undefined
     const api = credentials && sessionFor(session, credentials, cleanup)
     if (api) await checkUnused(api, report)
     else
       for (const { name } of enrolled) report.fail(name, 'is enrolled; use keelson node unenroll')
-    refuseFailures(report)
+    refuseFailures(report.problems)
     const names = servers.map(({ name }) => name)
     if (!flags.dryRun && servers.length > 0) {
       await requireConsent(session, `Remove Keelson from ${names.join(', ')}?`, flags.yes)
       if (api) await deleteResources(api, enrolled)
       // All agents go first, so that a repeated reset needs no coordinator.
       await onEachServer(session, servers, ({ host }) => removeAgent(host))
-      await onEachServer(session, servers, async ({ facts, host }) => {
+      await onEachServer(session, servers, async ({ host, survey }) => {
         await removeStateBackups(host)
-        if (facts.record?.server.role !== 'node') await retireServer(host)
+        if (survey.record?.server.role !== 'node') await retireServer(host)
         await removeSetup(host)
       })
       for (const name of names) await recordNode(session.terminal, name)
@@ -97,13 +99,15 @@ export const reset = defineVerb({
 })
 
 function checkResettable(
-  { controlPlane, facts: { record }, name, survey }: Server,
+  { name, survey }: Server,
   all: readonly Server[],
   force: boolean,
   report: Report,
 ): void {
+  const { record } = survey
   const isEnrolled = survey.agent.clusterId !== ''
-  const isMember = isEnrolled || controlPlane.isManaged || controlPlane.clusterId !== ''
+  const isMember =
+    isEnrolled || survey.controlPlane.isManaged || survey.controlPlane.clusterId !== ''
   const isFirstRun = record?.cluster !== undefined && !record.completedCluster
   const absent =
     record?.cluster?.members.filter((member) => !all.some((one) => one.name === member)) ?? []

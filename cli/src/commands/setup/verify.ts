@@ -8,7 +8,7 @@ import {
 } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { describe } from '../../output/index.ts'
-import type { InitPlan } from '../../setup/index.ts'
+import type { InitPlan } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { describeTolerance } from '../cluster/tolerance.ts'
 import { waitForVolume } from '../volume/wait.ts'

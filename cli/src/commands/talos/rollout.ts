@@ -5,7 +5,7 @@
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { duration, plainTable, renderTable } from '../../output/index.ts'
-import { requireConsent } from '../../setup/index.ts'
+import { requireConsent } from '../../servers/index.ts'
 import { createTalosRestart, type TalosCluster } from '../../talos/index.ts'
 import { mutationFlags, type Session, texts, toggle } from '../../verb/index.ts'
 import {

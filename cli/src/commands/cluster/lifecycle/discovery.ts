@@ -10,8 +10,8 @@ import {
   readEtcd,
   readStatus,
   sharesAuthority,
-} from '../../../control-plane/index.ts'
-import { sshUrl } from '../../../ssh/index.ts'
+  sshUrl,
+} from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { nodesBy } from '../../node/targets.ts'
 import type { Logins } from './logins.ts'

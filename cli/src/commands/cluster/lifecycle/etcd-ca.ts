@@ -1,5 +1,6 @@
 /** `keelson cluster coordinator rotate-etcd-ca`. */
-import { rotateEtcdAuthority, untilStatus } from '../../../control-plane/index.ts'
+
+import { rotateEtcdAuthority, untilStatus } from '../../../servers/index.ts'
 import { defineVerb, type Verb } from '../../../verb/index.ts'
 import { discover, requireHealthyEtcd, requireManaged } from './discovery.ts'
 import { createLogins, loginFlags } from './logins.ts'

@@ -4,11 +4,12 @@ import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import {
   type FencerUpgrade,
+  fencerService,
   orRetry,
   planFencerUpgrade,
   type Release,
-  upgradeFencer,
-} from '../../../control-plane/index.ts'
+  upgradeService,
+} from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import type { ControlPlane } from './discovery.ts'
 import type { Logins } from './logins.ts'
@@ -74,12 +75,13 @@ export async function upgradeFencers(
     )
     const request = { name: (working ?? served[0])!.meta!.name }
     reporter(session)(fencer.name, 'upgrading the fencer')
-    await upgradeFencer(session, fencer, release, async () => {
+    const service = fencerService(session, fencer, release, async () => {
       const { connectedFencers, node } = await orRetry(
         client.call(NodeServiceService.checkNodePower, request),
       )
       if (!connectedFencers.includes(fencer.name)) return false
       return !working || node?.status?.power?.problem === ''
     })
+    await upgradeService(session, fencer, service)
   }
 }

@@ -8,7 +8,7 @@ import {
   orRetry,
   runOn,
   waitFor,
-} from '../../../control-plane/index.ts'
+} from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 
 /** Resolves when each file that an image still needs is on one of the `staying` servers. */

@@ -2,23 +2,25 @@
 import { NodePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
-  type ControlPlaneProblem,
+  type Check,
   canConnect,
   deliverRelease,
   ETCD_PEER_PORT,
   ETCD_PORT,
+  failedCheck,
   findRelease,
   type InspectedServer,
+  installStateBackups,
   naming,
   orRetry,
   type Release,
+  recordNode,
   refuseProblems,
   serverProblems,
   setUpControlPlane,
   untilStatus,
   waitFor,
-} from '../../../control-plane/index.ts'
-import { installStateBackups, recordNode } from '../../../ssh/index.ts'
+} from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { nodesBy } from '../../node/targets.ts'
 import { updateContextServers } from './context-servers.ts'
@@ -33,13 +35,13 @@ export async function checkJoining(
   server: NewServer,
 ): Promise<void> {
   const { name, survey } = server
-  const problems: ControlPlaneProblem[] = serverProblems([...members, server])
+  const problems: Check[] = serverProblems([...members, server])
   if (![status.clusterId, ''].includes(survey.agent.clusterId))
-    problems.push({ server: name, text: `is a node of cluster ${survey.agent.clusterId}` })
+    problems.push(failedCheck(name, `is a node of cluster ${survey.agent.clusterId}`))
   for (const member of members)
     for (const port of [ETCD_PORT, ETCD_PEER_PORT])
       if (!(await canConnect(server, member.address, port)))
-        problems.push({ server: name, text: `cannot reach ${member.name} on port ${port}` })
+        problems.push(failedCheck(name, `cannot reach ${member.name} on port ${port}`))
   refuseProblems(problems)
 }
 

@@ -9,7 +9,7 @@ import {
   untilStatus,
   waitFor,
   whyNotRemove,
-} from '../../../control-plane/index.ts'
+} from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { updateContextServers } from './context-servers.ts'
 import { type ControlPlane, type ListedServer, requireLogin, requireManaged } from './discovery.ts'

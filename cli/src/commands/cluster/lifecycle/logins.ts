@@ -2,17 +2,17 @@
 import type { Node } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost, SshAddress } from '@keelson/shared/exec'
-import { lockServer } from '../../../control-plane/index.ts'
 import { usageError } from '../../../errors/index.ts'
 import {
   connectHost,
+  lockServer,
   parseSshAddress,
   readBootId,
   readKnownHosts,
   type SshLoginValues,
   sshLoginFlags,
   sshUrl,
-} from '../../../ssh/index.ts'
+} from '../../../servers/index.ts'
 import { mutationFlags, repeated, type Session, texts } from '../../../verb/index.ts'
 
 type Override = readonly [server: string, address: SshAddress]

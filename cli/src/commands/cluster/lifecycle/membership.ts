@@ -5,14 +5,14 @@ import {
   type EtcdView,
   inspectServers,
   memberAt,
+  parseSshAddress,
   prepareEtcdMember,
   readEtcdAuthority,
   refuseProblems,
   resetMember,
   serverProblems,
   sharesAuthority,
-} from '../../../control-plane/index.ts'
-import { parseSshAddress } from '../../../ssh/index.ts'
+} from '../../../servers/index.ts'
 import {
   argument,
   choice,

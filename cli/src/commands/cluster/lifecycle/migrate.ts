@@ -1,7 +1,12 @@
 /** `keelson cluster coordinator migrate`: from the embedded store to an etcd that can grow. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { findRelease, migrateToEtcd, type ServerState } from '../../../control-plane/index.ts'
-import { installStateBackups, recordNode } from '../../../ssh/index.ts'
+import {
+  findRelease,
+  installStateBackups,
+  migrateToEtcd,
+  recordNode,
+  type ServerState,
+} from '../../../servers/index.ts'
 import { argument, defineVerb, type Verb } from '../../../verb/index.ts'
 import { createLogins } from './logins.ts'
 import { installControlPlanePackages, newServerFlags, openNewServer } from './new-server.ts'

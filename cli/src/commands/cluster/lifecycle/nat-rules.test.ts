@@ -1,7 +1,7 @@
 import { Bridge, ListBridgesResponse, Node } from '@keelson/shared/api'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { expect, it, vi } from 'vitest'
-import { NAT_BRIDGE } from '../../../setup/index.ts'
+import { NAT_BRIDGE } from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { protectFromVms } from './nat-rules.ts'
 

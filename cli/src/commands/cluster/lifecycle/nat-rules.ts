@@ -3,7 +3,7 @@ import { BridgeServiceService, ListBridgesRequest, type Node } from '@keelson/sh
 import { errorChain } from '@keelson/shared/errors'
 import { listPages } from '../../../client/index.ts'
 import { cidrContains } from '../../../resource/index.ts'
-import { NAT_BRIDGE, protectSubnets } from '../../../setup/index.ts'
+import { NAT_BRIDGE, protectSubnets } from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import type { Logins } from './logins.ts'
 import type { NewServer } from './new-server.ts'

@@ -2,23 +2,25 @@
 import { isIP } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkName, nodeNameOf } from '@keelson/shared/model'
+import { duration } from '../../../output/index.ts'
 import {
+  agentSection,
   CONTROL_PLANE_PACKAGES,
+  clockSection,
+  controlPlaneSection,
+  ensurePackages,
+  failedCheck,
   type InspectedServer,
-  inspectServer,
   naming,
+  parseSshAddress,
   refuseProblems,
   releaseFlag,
-} from '../../../control-plane/index.ts'
-import { duration } from '../../../output/index.ts'
-import { subnetOf } from '../../../setup/index.ts'
-import {
-  ensurePackages,
-  parseSshAddress,
   type Survey,
   sshUrl,
+  subnetOf,
   surveyHost,
-} from '../../../ssh/index.ts'
+  systemSection,
+} from '../../../servers/index.ts'
 import { type Session, text } from '../../../verb/index.ts'
 import { type Logins, loginFlags } from './logins.ts'
 
@@ -39,7 +41,7 @@ export interface NewServerValues {
 /** A server that a command names. */
 export interface NewServer extends InspectedServer {
   readonly url: string
-  readonly survey: Survey
+  readonly survey: Pick<Survey, 'agent'>
   /** The subnet of its address; absent for IPv6. */
   readonly ipv4Subnet: string | undefined
 }
@@ -57,8 +59,13 @@ export async function openNewServer(
   const ssh = parseSshAddress(url)
   const host = await logins.connect(ssh)
   await logins.lock(host, ssh.host)
-  const survey = await surveyHost(host, [], () => session.terminal.clock.now())
-  const state = await inspectServer(host)
+  const survey = await surveyHost(host, [
+    clockSection(() => session.terminal.clock.now()),
+    systemSection,
+    agentSection,
+    controlPlaneSection,
+  ])
+  const state = survey.controlPlane
   const member = state.hasEtcdData ? state : undefined
   const name = checkName(
     'node',
@@ -87,7 +94,7 @@ export async function openNewServer(
       given.name !== name &&
       `already has this name, and cannot become ${given.name}`,
   ]
-  refuseProblems(problems.flatMap((problem) => (problem ? { server: name, text: problem } : [])))
+  refuseProblems(problems.flatMap((problem) => (problem ? failedCheck(name, problem) : [])))
   const cidr = links.split(/\s+/).find((word) => word.startsWith(`${address}/`))
   const ipv4Subnet = isIP(address) === 4 ? subnetOf(cidr ?? `${address}/32`) : undefined
   return { name, address, ipv4Subnet, host, role: 'coordinator', state, survey, url: sshUrl(ssh) }

@@ -10,14 +10,16 @@ import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { plural } from '@keelson/shared/model'
 import {
+  checkNextKernel,
   inParallel,
   naming,
   orRetry,
+  readBootId,
   readStatus,
+  restartHost,
   untilStatus,
   waitFor,
-} from '../../../control-plane/index.ts'
-import { checkNextKernel, readBootId, restartHost } from '../../../ssh/index.ts'
+} from '../../../servers/index.ts'
 import {
   defineVerb,
   mutationFlags,

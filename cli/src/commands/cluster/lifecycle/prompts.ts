@@ -1,15 +1,15 @@
 /** The confirmation, progress lines and result that these commands share. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Report } from '../../../control-plane/index.ts'
 import { usageError } from '../../../errors/index.ts'
 import { outcomeView } from '../../../resource/index.ts'
+import type { StepListener } from '../../../servers/index.ts'
 import { type Flag, type Session, toggle } from '../../../verb/index.ts'
 
 /** Skips the question. */
 export const yesFlag: Flag<boolean> = toggle('do not ask for confirmation', { short: 'y' })
 
 /** Prints each step on its own line. */
-export function reporter({ progress }: Session): Report {
+export function reporter({ progress }: Session): StepListener {
   return (server, text) => progress.note(`${server}: ${text}`)
 }
 

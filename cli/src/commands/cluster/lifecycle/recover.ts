@@ -8,11 +8,12 @@ import {
   API_PORT,
   endpointOf,
   findRelease,
+  installStateBackups,
+  recordNode,
   recoverFromBackup,
   recoverFromMember,
   whyNotRecover,
-} from '../../../control-plane/index.ts'
-import { installStateBackups, recordNode } from '../../../ssh/index.ts'
+} from '../../../servers/index.ts'
 import { argument, defineVerb, type Session, text, type Verb } from '../../../verb/index.ts'
 import { updateContextServers } from './context-servers.ts'
 import { createLogins } from './logins.ts'

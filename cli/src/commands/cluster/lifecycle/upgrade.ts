@@ -2,11 +2,16 @@
 import { NodePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  agentFlag,
+  coordinatorService,
   deliverRelease,
   etcdRestartProblems,
+  findAgent,
   findRelease,
   inParallel,
+  NODE_REPAIRS,
   naming,
+  type PackedAgent,
   type Release,
   readReleaseDropIn,
   refuseProblems,
@@ -15,9 +20,8 @@ import {
   runsRelease,
   type UpgradeTarget,
   untilStatus,
-  upgradeServer,
-} from '../../../control-plane/index.ts'
-import { agentFlag, findAgent, type PackedAgent } from '../../../ssh/index.ts'
+  upgradeService,
+} from '../../../servers/index.ts'
 import { defineVerb, negatable, type Session, type Verb } from '../../../verb/index.ts'
 import { untilHealthy } from '../../node/agent-health.ts'
 import { upgradeAgent } from '../../node/upgrade.ts'
@@ -68,6 +72,7 @@ export const upgrade: Verb = defineVerb({
       ...outdated.map(({ name }) => `Restart etcd on ${name}, whose Debian package has changed.`),
       ...fencers.map(({ name }) => `Upgrade the fencer on ${name}.`),
       ...(hasAgents ? ['Upgrade each agent that differs from this release.'] : []),
+      ...(hasAgents ? NODE_REPAIRS.map(({ summary }) => `Where needed, ${summary}.`) : []),
     ]
     if (!(await approve(session, plan, flags))) return
 
@@ -76,7 +81,9 @@ export const upgrade: Verb = defineVerb({
     await inParallel(pending, (server) => deliver(session, plane, server, release))
     const backup =
       pending.length + outdated.length > 0 ? await backUpBefore(session, 'upgrade') : undefined
-    for (const server of pending) await upgradeServer(session, server, release, report)
+    for (const server of pending) {
+      await upgradeService(session, server, coordinatorService(session, server, release, report))
+    }
     for (const server of outdated) {
       report(server.name, 'restarting etcd')
       await restartEtcd(session, server, members)

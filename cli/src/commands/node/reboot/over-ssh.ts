@@ -6,7 +6,7 @@ import {
   readBootId,
   restartHost,
   type SshLoginValues,
-} from '../../../ssh/index.ts'
+} from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { addressOfNode } from '../targets.ts'
 import type { Rebooter } from './rolling.ts'

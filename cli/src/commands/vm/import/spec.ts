@@ -11,7 +11,7 @@ import {
 import { copyFields } from '@keelson/shared/copies'
 import { alignUp, checkScopedName } from '@keelson/shared/model'
 import { usageError } from '../../../errors/index.ts'
-import { sshLoginFlags } from '../../../ssh/index.ts'
+import { sshLoginFlags } from '../../../servers/index.ts'
 import {
   choice,
   type Flag,

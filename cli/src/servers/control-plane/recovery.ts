@@ -1,0 +1,126 @@
+/** Rebuilds a control plane of one server after etcd has lost its quorum for good. */
+import { createReadStream } from 'node:fs'
+import type { Session } from '../../verb/index.ts'
+import {
+  canConnect,
+  inParallel,
+  naming,
+  runOn,
+  type StepListener,
+  waitFor,
+  writeFiles,
+} from '../host/index.ts'
+import {
+  type AdminCredentials,
+  readAdminCredentials,
+  runOffline,
+  syncCoordinators,
+} from './coordinators.ts'
+import { readEtcd, startEtcd, untilEtcdServes } from './etcd-members.ts'
+import { type InspectedServer, inspectServers } from './inspect.ts'
+import {
+  COORDINATOR_DATA,
+  ETCD_CONFIG,
+  ETCD_DATA,
+  ETCD_PEER_PORT,
+  ETCDCTL,
+  RECOVERY_MARK,
+  RELEASES,
+} from './layout.ts'
+import { deliverRelease, releaseId } from './release.ts'
+import { disableCoordinator } from './services.ts'
+import { type SetUpOptions, startEmptyEtcd } from './set-up.ts'
+
+/** Why a recovery on this server would be needless or unsafe; undefined if it can begin. */
+export async function whyNotRecover(
+  server: InspectedServer,
+  hasBackup: boolean,
+): Promise<string | undefined> {
+  const { address, state } = server
+  if (state.hasOtherEtcd || state.hasEmbeddedStore || (!state.isManaged && state.clusterId !== ''))
+    return 'its store was set up by hand; see docs/how-to/cluster/external-etcd.md'
+  if (!hasBackup && !state.hasEtcdData)
+    return 'it has no etcd data; name a surviving member, or pass --backup'
+  const others = state.knownVoters.filter((one) => one !== address)
+  if (!state.isRecovering && (await readEtcd([server])))
+    return hasBackup
+      ? 'etcd has a quorum; see docs/how-to/cluster/high-availability.md#restore-a-backup-to-etcd'
+      : 'etcd has a quorum; for a failed server, use keelson cluster coordinator replace'
+  const isOpen = await inParallel(others, (other) => canConnect(server, other, ETCD_PEER_PORT))
+  const running = others.filter((_, index) => isOpen[index])
+  if (running.length === 0) return undefined
+  return `etcd still runs on ${running.join(', ')}; if no quorum returns, run there: systemctl disable --now keelson-etcd keelson-coordinator`
+}
+
+/** Makes the server's etcd member a cluster of its own. A witness becomes a coordinator. */
+export async function recoverFromMember(
+  session: Session,
+  server: InspectedServer,
+  report: StepListener,
+): Promise<AdminCredentials> {
+  await begin(server, report)
+  report(server.name, 'restarting etcd as a cluster of one')
+  await runOn(
+    server,
+    `systemctl stop keelson-etcd
+    cp -a ${ETCD_DATA}/. "$(mktemp -d ${ETCD_DATA}.before-recovery-$(date +%F)-XXX)"
+    sed -i 's/^KEELSON_ROLE=.*/KEELSON_ROLE=coordinator/' ${ETCD_CONFIG}/etcd.env
+    sync -f ${ETCD_DATA} ${ETCD_CONFIG}`,
+  )
+  await startEtcd(server, ['ETCD_FORCE_NEW_CLUSTER=true'])
+  await untilEtcdServes(session, server)
+  await waitFor(
+    session,
+    "the last leader's lease to expire",
+    async () => (await runOn(server, `${ETCDCTL} get /keelson/leader`)) === '',
+  )
+  report(server.name, 'marking the state as restored')
+  await runOffline(server, 'recover')
+  return finish(session, server, report)
+}
+
+/** Restores a local backup file into a new etcd. Its new CA keeps the former members out. */
+export async function recoverFromBackup(
+  session: Session,
+  server: InspectedServer,
+  file: string,
+  options: SetUpOptions,
+): Promise<AdminCredentials> {
+  const { release, report } = options
+  const staging = `${COORDINATOR_DATA}/recovery`
+  report(server.name, 'verifying the backup')
+  await naming(server.name, deliverRelease(server.host, release))
+  // A trial restore finds a damaged or newer backup before anything is changed.
+  const trial = `set -e; umask 077
+    rm -rf ${staging} && mkdir -p ${staging} && cd ${staging}
+    cat >backup
+    [ ! -e ../cluster-id ] || grep -a '^{"key":"cluster/info"' backup | grep -qFf ../cluster-id ||
+      { echo "this is not a backup of the server's cluster, $(cat ../cluster-id)" >&2; exit 1; }
+    ${RELEASES}/${releaseId(release)}/keelson-coordinator restore --data trial backup`
+  await naming(server.name, server.host.run(trial, { input: createReadStream(file) }))
+  await begin(server, report)
+  await startEmptyEtcd(session, server, options)
+  report(server.name, 'restoring the backup')
+  await runOn(server, `chown -R keelson ${staging}`)
+  await runOffline(server, `restore ${staging}/backup`)
+  await runOn(server, `rm -rf ${staging}`)
+  return finish(session, server, report)
+}
+
+/** No coordinator may act on the state before it is marked as restored, even after a reboot. */
+async function begin(server: InspectedServer, report: StepListener): Promise<void> {
+  report(server.name, 'stopping the coordinator')
+  await writeFiles(server, [{ path: RECOVERY_MARK, content: '', mode: '644' }])
+  await disableCoordinator(server)
+}
+
+async function finish(
+  session: Session,
+  server: InspectedServer,
+  report: StepListener,
+): Promise<AdminCredentials> {
+  await syncCoordinators(session, await inspectServers([server]), [server.address], report)
+  const credentials = await readAdminCredentials(session, [server])
+  await runOn(server, `rm ${RECOVERY_MARK}`)
+  return credentials
+}

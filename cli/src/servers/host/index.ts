@@ -1,0 +1,12 @@
+/** What every procedure does on a server: scripts, files, packages, checks and upgrades. */
+export * from './artifact.ts'
+export * from './checks.ts'
+export * from './files.ts'
+export * from './next-kernel.ts'
+export * from './packages.ts'
+export * from './progress.ts'
+export * from './reboot.ts'
+export * from './repair.ts'
+export * from './steps.ts'
+export * from './systemd.ts'
+export * from './upgrade.ts'

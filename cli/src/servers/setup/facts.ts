@@ -1,0 +1,2 @@
+/** The former home of `SurveyedServer`. */
+export type { SurveyedServer } from './survey.ts'

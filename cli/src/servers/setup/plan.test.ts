@@ -1,0 +1,225 @@
+/** Tests the planner of `cluster init`, its answers file and its saved context. */
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { readContextFile, saveCredentials } from '../../context/index.ts'
+import { noPaint } from '../../output/index.ts'
+import { createTestTerminal } from '../../testing/index.ts'
+import { createReport, problemLines } from '../host/index.ts'
+import { type Answers, withAnswersFile } from './answers.ts'
+import { NO_ANSWERS, surveyedServer } from './fixture.ts'
+import { rangesOutside } from './ipv4.ts'
+import { type InitPlan, planInit } from './plan.ts'
+import { planDrbd } from './plan-drbd.ts'
+import { wipesDisks } from './plan-server.ts'
+import { describePlan } from './plan-view.ts'
+import type { SurveyedServer } from './survey.ts'
+
+const fresh = (count: number): SurveyedServer[] =>
+  Array.from({ length: count }, (_, index) => surveyedServer(index + 1))
+
+function plan(
+  servers: readonly SurveyedServer[],
+  answers: Partial<Answers> = {},
+): InitPlan & { failures: string; roles: string } {
+  const report = createReport()
+  const result = planInit(servers, { ...NO_ANSWERS, ...answers }, report)
+  planDrbd(result.servers, { ...NO_ANSWERS, ...answers }, report)
+  const roles = result.servers.map((one) => one.plan.role).join(' ')
+  return { ...result, roles, failures: problemLines(report.problems, 'fails').join('\n') }
+}
+
+/** The servers as a later run finds them. */
+function after(
+  { cluster, drbd, servers }: InitPlan,
+  isComplete: boolean,
+  clusterId = 'ours',
+): SurveyedServer[] {
+  const completedCluster = isComplete ? cluster : undefined
+  return servers.map((one) => ({
+    ...one,
+    survey: {
+      ...one.survey,
+      controlPlane: { ...one.survey.controlPlane, clusterId, isManaged: one.plan.role !== 'node' },
+      record: { server: one.plan, drbd: drbd!, isComplete, cluster, completedCluster },
+    },
+  }))
+}
+
+describe('a new cluster', () => {
+  it.each([
+    [1, undefined, 'coordinator', 1],
+    [2, undefined, 'coordinator node', 2],
+    [3, 'ssh://root@n3', 'coordinator coordinator witness', 2],
+    [4, undefined, 'coordinator coordinator coordinator node', 3],
+  ])('of %i servers with the witness %s has the roles %s', (count, witness, roles, replicas) => {
+    expect(plan(fresh(count), { witness })).toMatchObject({
+      failures: '',
+      roles,
+      cluster: { replicas },
+    })
+  })
+
+  it('takes only fixed blank disks unless others are named, and none of a witness', () => {
+    const { servers } = plan(fresh(3), { witness: 'ssh://root@n3' })
+    const stable = ['/dev/disk/by-id/ata-B']
+    expect(servers.map((one) => one.plan.disks)).toEqual([stable, stable, []])
+  })
+
+  it('wipes a disk only in a run that names it', () => {
+    const answers = { ...NO_ANSWERS, disks: ['n1:sdc'], wipe: true }
+    const first = plan(fresh(1), answers)
+    expect(describePlan(first, [], noPaint)).toContain('DESTROYS unrecognized data')
+    expect(wipesDisks(first.servers[0]!, answers)).toBe(true)
+    expect(wipesDisks(plan(after(first, false)).servers[0]!, NO_ANSWERS)).toBe(false)
+  })
+
+  it('refuses a disk that two servers share, and etcd on two Debian releases', () => {
+    const lun = 'disk\tsdf blank 0 sas naa.6001'
+    const { failures } = plan([
+      surveyedServer(1, lun),
+      surveyedServer(2, lun),
+      surveyedServer(3, 'release\tdebian 13'),
+    ])
+    expect(failures).toMatch(/n2: sdf is the same disk as sdf on n1.*the same Debian release/s)
+  })
+
+  it('avoids routed subnets and local resolvers', () => {
+    const { cluster } = plan([surveyedServer(1, 'routes\t[{"dst":"10.0.0.0/8"}]')])
+    expect(cluster).toMatchObject({ subnet: '172.29.0.0/22', dns: ['192.0.2.53'] })
+  })
+
+  it.each<[Partial<Answers>, string]>([
+    [{ disks: ['sdc'] }, 'n1, n2, n3: sdc is not blank'],
+    [{ disks: ['sda'], wipe: true }, 'sda is in use'],
+    [{ disks: ['sde'], wipe: true }, 'sde has partitions'],
+    [{ disks: ['sdz'] }, 'not a whole disk'],
+    [{ disks: ['n1:sdb'] }, 'n2, n3: has no selected disk'],
+    [{ disks: ['blank', 'n9:sdb'] }, 'names "n9"'],
+    [{ disks: ['blank'], wipe: true }, 'every disk named'],
+    [{ clusterNetwork: '198.51.100.0/24' }, 'no address in'],
+    [{ subnet: '192.0.0.0/16' }, 'overlaps 192.0.2.0/24'],
+    [{ uplink: 'eno1' }, 'pass --uplink-range'],
+    [{ uplink: 'eno1', uplinkRange: '192.0.2.3-192.0.2.9' }, 'in use: 192.0.2.3'],
+    [{ uplink: 'eno1', uplinkRange: '192.0.3.3-192.0.3.9' }, 'not inside 192.0.2.0/24'],
+  ])('refuses %j', (answers, failure) => {
+    expect(plan(fresh(3), answers).failures).toContain(failure)
+  })
+
+  it('reports the problems of all servers together', () => {
+    const clone = { ...surveyedServer(2, 'machine-id\t1'), name: 'n1' }
+    const { failures } = plan([
+      surveyedServer(1, 'drbd\t8.4.11'),
+      clone,
+      surveyedServer(3, 'cluster\ttheirs'),
+    ])
+    expect(failures).toMatch(
+      /same name.*same machine ID.*n3: belongs to another cluster.*no quorum/s,
+    )
+  })
+
+  it('bridges a management interface only where the agent can roll back', () => {
+    const answers = { uplink: 'eno1', uplinkRange: '192.0.2.100-192.0.2.150' }
+    expect(plan(fresh(1), answers).failures).toContain('needs three coordinators')
+    expect(plan(fresh(3), answers)).toMatchObject({
+      failures: '',
+      cluster: { uplink: { gateway: '192.0.2.254/24' } },
+    })
+    expect(rangesOutside(answers.uplinkRange, '192.0.2.254/24')).toEqual([
+      '192.0.2.1-192.0.2.99',
+      '192.0.2.151-192.0.2.254',
+    ])
+  })
+})
+
+describe('a repeated run', () => {
+  it.each([false, true])('keeps the plan in any order (complete: %s)', (isComplete) => {
+    const first = plan(fresh(4), { subnet: '10.9.0.0/24', poolDirectory: '/srv/pool' })
+    const second = plan(after(first, isComplete).reverse())
+    expect(second).toMatchObject({ failures: '', isComplete, cluster: first.cluster })
+    expect(second.servers.map((one) => one.plan).reverse()).toEqual(
+      first.servers.map((one) => one.plan),
+    )
+  })
+
+  it('does not need a server that has left a finished cluster', () => {
+    const rest = after(plan(fresh(4)), true).slice(1)
+    expect(plan(rest)).toMatchObject({
+      failures: '',
+      isComplete: true,
+      roles: 'coordinator coordinator node',
+    })
+  })
+
+  it('grows one server to three', () => {
+    const grown = plan([surveyedServer(2), surveyedServer(3), ...after(plan(fresh(1)), true)])
+    expect(grown).toMatchObject({
+      failures: '',
+      roles: 'coordinator coordinator coordinator',
+      cluster: { replicas: 3 },
+      previous: { replicas: 1 },
+    })
+  })
+
+  it('refuses missing, reinstalled and foreign servers, and other disks', () => {
+    const two = after(plan(fresh(3)), true).slice(0, 2)
+    expect(plan([...two, surveyedServer(4)]).failures).toContain('belongs to a cluster with n3')
+    expect(plan([...two, surveyedServer(3)]).failures).toContain('n3: has been reinstalled')
+    const one = after(plan(fresh(1)), false)
+    expect(plan([...one, ...after(plan([surveyedServer(2)]), true, 'theirs')]).failures).toContain(
+      'n2: belongs to another cluster',
+    )
+    expect(plan(one, { disks: ['sdd'] }).failures).toContain('cluster reset')
+  })
+})
+
+describe('an answers file', () => {
+  async function read(text: string, given: Partial<Answers> = {}): Promise<Answers> {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-answers-'))
+    await writeFile(join(directory.path, 'a.yaml'), text)
+    return await withAnswersFile(
+      { ...NO_ANSWERS, ...given },
+      'a.yaml',
+      createTestTerminal({ directory: directory.path }),
+    )
+  }
+
+  it('is read like flags, also with a BOM and CRLF', async () => {
+    const text =
+      '\ufeffservers: [a, b]\r\ndrbd: 8.4\r\ndisks: blank\r\nssh-key: ~/k\r\nwipe: false\r\n'
+    expect(await read(text, { disks: ['sdb'] })).toEqual({
+      ...NO_ANSWERS,
+      servers: ['a', 'b'],
+      drbd: '8.4',
+      disks: ['sdb'],
+      sshKey: '/nonexistent/k',
+    })
+  })
+
+  it.each([
+    ['', 'must be a mapping'],
+    ['disk: sdb', 'unknown key "disk"'],
+    ['wipe: no', 'wipe: must be true or false'],
+    ['uplink: [a, b]', 'a single value'],
+    ['subnet: 10.0.0.0', 'prefix length'],
+    ['disks: { n1: sdb }', '[node:]device'],
+  ])('refuses "%s"', (text, message) => expect(read(text)).rejects.toThrow(message))
+})
+
+it("saves a context without replacing another cluster's", async () => {
+  await using home = await mkdtempDisposable(join(tmpdir(), 'keelson-context-'))
+  const terminal = createTestTerminal({
+    env: { KEELSON_CONFIG: join(home.path, 'new/config.yaml') },
+  })
+  for (const token of ['a', 'b', 'b'])
+    await saveCredentials(terminal, { servers: ['n1:7443'], authorityPem: `CA ${token}\n`, token })
+  expect(await readContextFile(terminal)).toMatchObject({
+    exposed: false,
+    currentContext: 'default-2',
+    contexts: [
+      { name: 'default', token: 'a' },
+      { name: 'default-2', token: 'b' },
+    ],
+  })
+})

@@ -1,0 +1,5 @@
+/** Lists the repairs for nodes that an earlier release has set up. */
+import type { NodeRepair } from '../host/index.ts'
+
+/** `node upgrade` and `cluster upgrade` check these on each node, even if its agent is current. */
+export const NODE_REPAIRS: readonly NodeRepair[] = []
