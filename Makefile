@@ -7,7 +7,7 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators check fmt gen reference freeze pictures golden sim operation-matrix bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators release-check test-status check fmt gen reference freeze pictures golden sim operation-matrix bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -63,6 +63,12 @@ lab: node_modules/.installed ## Test replication, power cuts and disk failures o
 operators: prerequisites node_modules/.installed ## Test managed apps and bundles with their real operators [ONLY=name]
 	vitest run --config test/kubernetes/operators/vitest.config.ts $(ONLY)
 
+release-check: node_modules/.installed ## Run and record the suites that have yet to pass [ONLY=ci,lab/lvm] [MINUTES=n] [SINCE=commit]
+	@exec node test/suites/release/main.ts $(if $(ONLY),--only "$(ONLY)") $(if $(MINUTES),--minutes "$(MINUTES)") $(if $(SINCE),--since "$(SINCE)")
+
+test-status: node_modules/.installed ## Generate docs/reference/test-status.md from the recorded results
+	node test/suites/release/test-status.ts
+
 check: node_modules/.installed ## Check types, formatting, lint, API compatibility, generated files and links
 	tsc -p .
 	tsc -p console
@@ -70,6 +76,7 @@ check: node_modules/.installed ## Check types, formatting, lint, API compatibili
 	cd proto && buf lint && buf format --diff --exit-code && buf breaking --against released.binpb
 	test/check-generated
 	node test/docs/reference/main.ts --check
+	node test/suites/release/test-status.ts --check
 	node test/docs/check-links.ts
 
 fmt: node_modules/.installed ## Fix formatting and lint errors

@@ -1,5 +1,5 @@
 /** The parts of each test tier, in starting order: first what others wait for, then long ones. */
-import type { Planned } from './schedule.ts'
+import type { Runnable } from './run-part.ts'
 import { TEST_FILES, type TestFilePart } from './test-files.ts'
 
 /** The tiers, named after their make targets; `test/README.md` describes them. */
@@ -8,16 +8,9 @@ export const TIERS = ['test', 'integration'] as const
 /** One of them. */
 export type Tier = (typeof TIERS)[number]
 
-/** One process of a test run. */
-export interface Part extends Planned {
+/** A part of a tier. */
+export interface Part extends Runnable {
   readonly tier: Tier
-  /** Words that `make test ONLY=word` finds it by. */
-  readonly topics: readonly string[]
-  readonly command: readonly string[]
-  /** Files with tests that the command gets as arguments; ONLY may take some of them. */
-  readonly tests?: readonly string[]
-  /** A run of vitest, whose tests count one by one; any other part passes or fails as a whole. */
-  readonly isVitest?: boolean
   /** Left out of CI, which has a time limit. */
   readonly isLong?: boolean
 }
@@ -25,11 +18,13 @@ export interface Part extends Planned {
 type Definition = Omit<Part, 'tier'>
 
 const IMAGES = 'images'
-const ZFS = 'ZFS modules'
 const SERVER = 'server image'
 const GO_CHECKS = 'Go checks'
 const PROVIDER = 'provider build'
 const KINDS = 'kinds of KubeVirt'
+
+/** The part that completes the lab's basic image. */
+export const ZFS = 'ZFS modules'
 
 /** The part that every suite with a Kubernetes API server waits for. */
 export const KUBERNETES = 'programs of Kubernetes'
@@ -106,16 +101,13 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     long(withNodeLoader(tests('opentofu', 1, [PROVIDER]))),
     long(withNodeLoader(tests('examples', 1))),
     tests('etcd network faults', 0.2),
-    script('torture, 20 rounds', 'node test/torture/main.ts --rounds 20 --seed 1', [
+    script('torture', 'node test/torture/main.ts --rounds 20 --seed 1', [
       'torture',
       'coordinator',
       'agent',
     ]),
-    script('chaos, one minute', 'node test/chaos/main.ts --minutes 1 --seed 1', [
-      'chaos',
-      'coordinator',
-    ]),
-    script('simulation of 20 seeds', 'node test/sim/main.ts --seeds 20', [
+    script('chaos', 'node test/chaos/main.ts --minutes 1 --seed 1', ['chaos', 'coordinator']),
+    script('simulation', 'node test/sim/main.ts --seeds 20', [
       'simulation',
       'coordinator',
       'agent',

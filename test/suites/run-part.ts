@@ -1,8 +1,20 @@
 /** Runs one part of a test run: its output, the time it took, and what its tests said. */
 import { spawn } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
+import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import type { Part } from './parts.ts'
+import type { Planned } from './schedule.ts'
+
+/** One process of a test run. */
+export interface Runnable extends Planned {
+  /** Words that `make test ONLY=word` finds it by. A part that only builds has none. */
+  readonly topics: readonly string[]
+  readonly command: readonly string[]
+  /** Files with tests that the command gets as arguments; ONLY may take some of them. */
+  readonly tests?: readonly string[]
+  /** A run of vitest, whose tests count one by one; any other part passes or fails as a whole. */
+  readonly isVitest?: boolean
+}
 
 /** How a part ended. */
 export interface Outcome {
@@ -29,7 +41,11 @@ export interface TimedTest {
 const MEASURED = '"$@" 3>&-; code=$?; times >&3; exit $code'
 
 /** Runs a part to its end; `report` is the file for the report of its tests. */
-export async function runPart(part: Part, report: string): Promise<Outcome> {
+export async function runPart(
+  part: Runnable,
+  report: string,
+  onLine: (line: string) => void,
+): Promise<Outcome> {
   const startedAt = Date.now()
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]
   const command = [...part.command, ...(part.tests ?? []), ...(part.isVitest ? reporters : [])]
@@ -42,7 +58,7 @@ export async function runPart(part: Part, report: string): Promise<Outcome> {
   })
   const [exitCode, output, times] = await Promise.all([
     ended,
-    text(child.stdio[1]!),
+    readOutput(child.stdio[1]!, onLine),
     text(child.stdio[3] as NodeJS.ReadableStream),
   ])
   const whole = exitCode === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }
@@ -56,6 +72,18 @@ export async function runPart(part: Part, report: string): Promise<Outcome> {
     wallMs: Date.now() - startedAt,
     processorMs: processorMs(times),
   }
+}
+
+async function readOutput(
+  input: NodeJS.ReadableStream,
+  onLine: (line: string) => void,
+): Promise<string> {
+  const lines: string[] = []
+  for await (const line of createInterface({ input })) {
+    lines.push(line)
+    if (line.trim() !== '') onLine(line)
+  }
+  return lines.join('\n')
 }
 
 /** Reads the second line of bash's `times`: user and system time of its children, as "1m2.345s". */

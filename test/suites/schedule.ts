@@ -24,17 +24,20 @@ export function nextPart<P extends Planned>(
   parts: readonly P[],
   { running, passed, failed }: Progress,
   processors: number,
+  mayStart: (part: P) => boolean = () => true,
 ): P | undefined {
   const busy = parts.reduce((sum, { name, load }) => sum + (running.has(name) ? load : 0), 0)
   const known = new Set(parts.map(({ name }) => name))
-  return parts.find(
-    ({ name, after = [], load }) =>
-      !running.has(name) &&
-      !passed.has(name) &&
-      !failed.has(name) &&
-      after.every((needed) => passed.has(needed) || !known.has(needed)) &&
-      (running.size === 0 || busy + load <= processors),
-  )
+  return parts
+    .filter(mayStart)
+    .find(
+      ({ name, after = [], load }) =>
+        !running.has(name) &&
+        !passed.has(name) &&
+        !failed.has(name) &&
+        after.every((needed) => passed.has(needed) || !known.has(needed)) &&
+        (running.size === 0 || busy + load <= processors),
+    )
 }
 
 /** A part that can never start, because one that it needs has failed. */

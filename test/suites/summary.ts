@@ -1,4 +1,5 @@
 /** What a test run says at its end. */
+import { stripVTControlCharacters } from 'node:util'
 import type { Outcome } from './run-part.ts'
 
 const SHOWN = 10
@@ -6,12 +7,36 @@ const SHOWN = 10
 const FAILURE_LINES = 4
 /** Last lines that a program printed which is a test as a whole. */
 const LAST_LINES = 8
+const PROGRESS_COLUMNS = 80
+
+/** A part that is running. */
+export interface Activity {
+  readonly name: string
+  readonly startedAt: number
+  lastLine: string
+}
+
+/** How far a run is, with the latest output of each running part. */
+export function describeProgress(
+  running: readonly Activity[],
+  ended: number,
+  total: number,
+  now: number,
+): string {
+  const lines = running.map(({ lastLine, name, startedAt }) => {
+    const output = stripVTControlCharacters(lastLine).trim().slice(0, PROGRESS_COLUMNS)
+    return `    ${name.padEnd(20)}  ${time(now - startedAt)}  ${output}`.trimEnd()
+  })
+  return [`  ${ended} of ${total} parts done; running:`, ...lines].join('\n')
+}
 
 /** One line about a part that has ended. */
 export function describeOutcome(outcome: Outcome): string {
-  const { name, passed, failed, wallMs, processorMs } = outcome
-  const verdict = failed === 0 ? 'passed' : 'FAILED'
-  const count = passed + failed > 1 ? `${passed} of ${passed + failed} tests` : ''
+  const { name, passed, failed, skipped, wallMs, processorMs } = outcome
+  const withoutFailure = skipped > 0 ? `skipped ${skipped}` : 'passed'
+  const verdict = failed > 0 ? 'FAILED' : withoutFailure
+  const total = passed + failed + skipped
+  const count = total > 1 ? `${passed} of ${total} tests` : ''
   return [name.padEnd(24), verdict, `${time(wallMs)}, busy ${time(processorMs)}`, count].join('  ')
 }
 

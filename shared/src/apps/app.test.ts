@@ -44,8 +44,8 @@ describe.each(files)('%s', (file) => {
     expect(odd.filter((name) => others!.includes(name))).toEqual([])
   })
 
-  it('has the test status that the manual gives it', () => {
-    const page = readFileSync(`${APPS}/../../docs/reference/test-status.md`, 'utf8')
+  it('has the test status that the operator suites give it', () => {
+    const page = readFileSync(`${APPS}/../../test/kubernetes/operators/README.md`, 'utf8')
     const row = new RegExp(`^\\| (?:\\w+, )*${app.kind}(?:, \\w+)* \\| (\\w+) `, 'm')
     expect(app.testStatus).toBe(row.exec(page.split('## Managed apps')[1]!)?.[1])
   })

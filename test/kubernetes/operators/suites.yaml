@@ -1,0 +1,47 @@
+# What the operator suites cover. test/README.md explains the fields.
+# After a change, run `make test-status`.
+
+- integration: Managed apps
+  suites: [apps, clickhouse, upgrade]
+  real: Operators, servers, clients
+  simulated: ClickHouse Keeper
+  versions: [kubernetes]
+  leavesOut: Upstream images, volume growth, Qdrant, the MongoDB and OpenSearch operators
+
+- integration: Shared services
+  suites: [services]
+  real: COSI, ingress-nginx, VictoriaMetrics
+  versions: [kubernetes]
+  leavesOut: Grafana
+
+- integration: Bundles, Helm chart
+  suites: [bundles, bundle-charts, charts, keelson-chart]
+  real: Helm 3, Flux 2.8
+  versions: [kubernetes]
+  leavesOut: Helm 4; running any bundle but `distro-hosted`
+
+- integration: Platform network
+  suites: [network]
+  real: Kube-OVN 1.15, Multus 4.3, MetalLB 0.16
+  versions: [kubernetes]
+  leavesOut: Cilium, BGP, a second node
+
+- integration: KubeVirt
+  suites: [kubevirt]
+  real: KubeVirt 1.8.4, CDI 1.64
+  simulated: agents, DRBD
+  versions: [kubernetes]
+  leavesOut: Guest networking, backup data
+
+- integration: Tenant clusters
+  suites: [tenant-cluster]
+  real: Cluster API 1.10, Kamaji
+  simulated: worker image
+  versions: [kubernetes]
+  leavesOut: Add-ons, scaling, upgrades
+
+- integration: Single sign-on
+  suites: [keycloak]
+  real: Keycloak 26.5
+  versions: [chromium]
+  leavesOut: Other providers

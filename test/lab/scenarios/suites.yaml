@@ -1,0 +1,113 @@
+# What the lab scenarios cover. test/README.md explains the fields.
+# After a change, run `make test-status`.
+
+- integration: Pools
+  suites: [lab, lvm, lvm-thick, zfs, moves, zeroing, guest-disks, autoactivation]
+  real: LVM, ZFS
+  versions: [lab/linux, lab/lvm2, lab/zfsutils-linux, drbd8]
+  leavesOut: Volatile disk caches; zeroing with DRBD peers
+
+- integration: Two replicas
+  suites: [drbd, replicated, faults, new-volumes, suspend, unsent-writes, pods]
+  real: DRBD 8.4, LVM, ZFS, kubelet
+  versions: [lab/linux, drbd8, lab/lvm2, lab/zfsutils-linux]
+  leavesOut: Resync on fast links
+
+- integration: Quorum, failover
+  suites: [quorum, failover, interrupted-moves, random-faults, transitions]
+  real: DRBD 9
+  versions: [lab/linux, drbd9]
+  leavesOut: Default ping timeout; losing the writer during a move
+
+- integration: Storage migration
+  suites: [storage-migration]
+  real: DRBD 9, LVM, ZFS, libvirt
+  versions: [drbd9, lab/lvm2, lab/zfsutils-linux, machines/libvirt-daemon]
+  leavesOut: Three replicas, node loss
+
+- integration: Encryption
+  suites: [luks-crashes, luks-pools, luks-replicated, wireguard]
+  real: LUKS, Tang, WireGuard, DRBD 8.4
+  simulated: TPM
+  versions: [lab/linux, drbd8, lab/zfsutils-linux]
+  leavesOut: DRBD 9, Talos, throughput
+
+- integration: Volume backups
+  suites: [backups, replicated-backups]
+  real: restic, SeaweedFS, LVM, ZFS, DRBD 8.4
+  versions: [seaweedfs, drbd8, lab/lvm2, lab/zfsutils-linux]
+  leavesOut: DRBD 9; attached replicas on thick LVM or without reflinks
+
+- integration: Disaster recovery
+  suites: [disaster-recovery, firmware-restore]
+  real: restic, libvirt, OVMF, swtpm
+  versions: [restic, libvirt-daemon]
+  leavesOut: Several nodes
+
+- integration: VMs on DRBD
+  suites: [machines, debian, kvm, replicated-vm-snapshots, import-replicated]
+  real: libvirt, AppArmor, nested KVM, DRBD 8.4
+  versions: [machines/libvirt-daemon, machines/qemu-system-x86, drbd8, lab/zfsutils-linux]
+  leavesOut: Linux guests on KVM; migration from Debian 12 to 13
+
+- integration: Guests
+  suites: [cloud-guest, cloud-migration, vm-snapshots, vm-repair, import-libvirt, web-console]
+  real: libvirt, cloud-init, UEFI
+  simulated: DRBD
+  versions: [libvirt-daemon, qemu-system-x86]
+  leavesOut: Windows, Secure Boot; rescue with UEFI or cloud-init
+
+- integration: Node networks
+  suites: [bridges, trial, networks]
+  real: Open vSwitch, OVN, kernel datapath
+  versions: [lab/linux, lab/openvswitch-switch]
+  leavesOut: Physical switches
+
+- integration: DNS, SSH
+  suites: [private-dns, vm-ssh]
+  real: OVN, OpenSSH
+  simulated: guests
+  versions: [ovn-central]
+  leavesOut: Kernel datapath
+
+- integration: Power fencing
+  suites: [fencing, redfish]
+  real: Fence agents
+  simulated: BMCs
+  versions: [fence-agents]
+  leavesOut: Physical BMCs
+
+- integration: Three-server setup
+  suites: [cluster-init]
+  real: Debian 12, etcd, DRBD 9, LVM, OVN
+  simulated: guest image
+  versions: [drbd9, fresh/systemd]
+  leavesOut: LINBIT's repository, DKMS, Secure Boot, `sudo`, Debian 13, default timeouts
+
+# Also left out: cluster reset with --force or --wipe, and a shutdown with replicated volumes.
+- integration: Setup, upgrades
+  suites: [setup-steps, setup-first-vm, control-plane]
+  real: systemd, sshd and etcd in containers
+  versions: [systemd-container]
+  leavesOut: Kernel modules, IPv6, `sudo`, default election timeouts
+
+- integration: Enrollment, reboots
+  suites: [enroll, reboot]
+  real: systemd, sshd
+  simulated: server hardware
+  versions: [lab/linux, server/systemd]
+  leavesOut: A changed kernel
+
+- integration: Talos
+  suites: [talos-etcd, talos-pods, talos-reboots]
+  real: etcd, Kubernetes' scheduler
+  simulated: Talos, nodes
+  versions: [etcd-server]
+  leavesOut: Real Talos nodes
+
+- integration: Clients
+  suites: [api-tools, console-apps, console-backups]
+  real: Ansible, openapi-python-client, Chromium
+  simulated: nodes
+  versions: [node]
+  leavesOut: Other generators

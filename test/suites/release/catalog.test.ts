@@ -1,0 +1,46 @@
+import { globSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { PARTS } from '../parts.ts'
+import { loadCatalog } from './catalog.ts'
+import { readDeclarations } from './declarations.ts'
+import { selectSuites, withBuilds } from './steps.ts'
+
+const { steps } = loadCatalog()
+
+function namesFor(only: string): string[] {
+  return withBuilds(steps, selectSuites(steps, only)).map(({ name }) => name)
+}
+
+it('runs every lab scenario and operator suite', () => {
+  const files = selectSuites(steps, 'lab,operators').flatMap(({ tests = [] }) => tests)
+  expect(files.sort()).toEqual(globSync('test/**/*.{lab,operator}.ts').sort())
+})
+
+it.each([
+  ['test', PARTS.filter(({ tier }) => tier === 'test')],
+  ['integration', PARTS.filter(({ tier }) => tier === 'integration')],
+  ['ci', PARTS.filter(({ isLong }) => !isLong)],
+])('selects exactly the parts of make %s', (target, parts) => {
+  expect(namesFor(target)).toEqual(parts.map(({ name }) => name))
+})
+
+it('selects by glob, with the builds that the suites need', () => {
+  expect(namesFor('lab/zf?')).toEqual(['images', 'ZFS modules', 'lab/zfs'])
+})
+
+it.each([
+  ['suites: [a], leavesOut: x', '"b" must be in the suites of one entry, but is in 0'],
+  ['suites: [a, b, b], leavesOut: x', 'but is in 2'],
+  ['suites: [a, b, c], leavesOut: x', 'the suite "c" does not exist'],
+  ['suites: [a, b]', '"leavesOut" is missing'],
+  ['suites: [a, b], leavesOut: x, result: passed', '"result" is not a field'],
+  ['suites: [a, b], leavesOut: x, versions: node', '"versions" must be a list'],
+])('refuses a declaration with %s', (fields, message) => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-suites-'))
+  const file = join(directory.path, 'suites.yaml')
+  writeFileSync(file, `- { integration: x, real: x, ${fields} }`)
+
+  expect(() => readDeclarations(file, ['a', 'b'])).toThrow(message)
+})
