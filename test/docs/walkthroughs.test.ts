@@ -1,4 +1,4 @@
-/** Runs the commands of the README, the demo tutorial and the Python example verbatim. */
+/** Runs the commands of the quick start, the demo tutorial and the Python example verbatim. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { type LocalCluster, startLocalCluster } from './local-cluster.ts'
 import { codeBlocks, readText } from './markdown.ts'
@@ -20,6 +20,18 @@ async function expectStep({ shell }: LocalCluster, command: string, sample: stri
   }
 }
 
+it("the README has the first tutorial's commands, and names only existing targets", () => {
+  const readme = readText('README.md')
+
+  // The lab scenario cluster-init runs these commands from the tutorial.
+  const tutorial = codeBlocks(readText('docs/tutorial/first-cluster.md')).join('')
+  expect(tutorial).toContain(codeBlocks(readme)[0]!.replace(/ +#.*/g, ''))
+
+  const targets = [...readme.matchAll(/`make (\S+)`/g)].map(([, target]) => target)
+  expect(targets).toContain('run')
+  for (const target of targets) expect(readText('Makefile')).toContain(`\n${target}:`)
+})
+
 describe('after make run', () => {
   let cluster: LocalCluster
   beforeAll(async () => {
@@ -27,14 +39,8 @@ describe('after make run', () => {
   })
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
-  it('the README creates a volume and signs in to the web console', async () => {
-    const [setup = '', targets = '', commands = ''] = codeBlocks(readText('README.md'))
-    // The lab scenario cluster-init runs these commands from the tutorial.
-    const tutorial = codeBlocks(readText('docs/tutorial/first-cluster.md')).join('')
-    expect(tutorial).toContain(setup.replace(/ +#.*/g, ''))
-    expect(targets).toMatch(/^make run/)
-    for (const [, target] of targets.matchAll(/^make (\S+)/gm))
-      expect(readText('Makefile')).toContain(`\n${target}:`)
+  it('the installation page creates a volume and signs in to the web console', async () => {
+    const [commands = ''] = codeBlocks(readText('docs/how-to/cluster/install.md'))
     const { code, stderr, stdout } = await cluster.shell(commands)
     expect(code, stderr).toBe(0)
     expect(stdout).toMatch(/^data +1GiB +Ready/m)

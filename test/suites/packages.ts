@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Tier } from './parts.ts'
 
-/** Runs the README, the first tutorial and the Python example. */
+/** Runs the demo tutorial and the Python example. */
 const WALKTHROUGHS = 'test/docs/walkthroughs'
 
 /** A tool or absolute file path, its package, and path prefixes of the tests that need it. */
