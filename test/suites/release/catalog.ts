@@ -76,11 +76,17 @@ function labScenario(name: string, { versions }: Declaration): Step {
     topics: [],
     load: ALONE,
     after: versions.includes('lab/zfsutils-linux') ? [ZFS] : [],
-    needsVariables: needsDrbd9 ? ['LAB_DRBD9_KO'] : [],
+    needsVariables: [...new Set(versions.flatMap(variablesFor))],
     command: [...environment, 'vitest', 'run', '--config', 'test/lab/vitest.config.ts'],
     tests: [`${LAB}/${name}.lab.ts`],
     isVitest: true,
   }
+}
+
+/** The variables through which the user supplies a part. */
+function variablesFor(part: string): string[] {
+  if (part === 'drbd9') return ['LAB_DRBD9_KO']
+  return part.startsWith('linbit/') ? ['LAB_DRBD_DEBS'] : []
 }
 
 function operatorSuite(name: string): Step {
