@@ -3,8 +3,9 @@
  * separate failure domain is preferred, so that losing one domain keeps quorum. This is best
  * effort: without a suitable node, the volume gets none.
  */
+
 import { isDiskful, type Volume, type VolumeDemand } from '@keelson/shared/model'
-import { replicationProfileOf, type StateView } from '../state/index.ts'
+import { isMajority, replicationProfileOf, type StateView } from '../state/index.ts'
 import {
   compileTiebreaker,
   seedFromUid,
@@ -181,8 +182,8 @@ function remarkOf(
 ): string {
   const { labels, name } = fleet.nodes[node]!
   const risky = spread.find(({ domains, mode }) => {
-    const lost = countIn(domains, nodes, node) + 1
-    return mode !== 'Same' && domains[node]! >= 0 && 2 * lost > nodes.length
+    const left = nodes.length - countIn(domains, nodes, node)
+    return mode !== 'Same' && domains[node]! >= 0 && !isMajority(left, nodes.length + 1)
   })
   const alone = `tie-breaker on ${name}`
   if (!risky) return alone

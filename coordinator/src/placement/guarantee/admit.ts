@@ -1,4 +1,5 @@
 /** Checks whether a placement would violate a failure-domain guarantee. */
+import { isMajority } from '../../state/index.ts'
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
 import { domainName, formatColumnAmount } from './format.ts'
 
@@ -119,7 +120,7 @@ export function volumeBreach(
   for (const node of nodes) {
     const lost = nodes.filter((other) => domains[other] === domains[node]).length
     // The tiebreaker, which is placed elsewhere, decides a tie.
-    if (lost < nodes.length && lost * 2 <= nodes.length) continue
+    if (!isMajority(lost, nodes.length)) continue
     return `volume/${name} has ${lost} of its ${nodes.length} replicas in ${nameOf(fleet, label, node)}`
   }
   return null

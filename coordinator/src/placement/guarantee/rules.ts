@@ -3,6 +3,7 @@
  * allowed nodes and pools. Masks and domains fit one capacity model (`Fleet`); one with more nodes
  * needs its own rules.
  */
+import type { QuorumMode } from '@keelson/shared/model'
 import type { DomainRule, Locality, StandbyMode } from '../fleet/index.ts'
 
 /** Where a VM may go when it has to leave its node. */
@@ -24,6 +25,8 @@ export interface VolumeVotes {
   readonly witnesses: readonly number[]
   /** Pool rows of replicas that lack the newest data. */
   readonly stale: readonly number[]
+  /** Default: `Auto`. */
+  readonly quorumMode?: QuorumMode
 }
 
 /** Where replicas of a volume may be. */

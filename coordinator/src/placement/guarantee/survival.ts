@@ -1,4 +1,5 @@
 /** Computes the data, quorum votes and replicas that a volume keeps when nodes are lost. */
+import { enablesQuorum, isMajority } from '../../state/index.ts'
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'
 import type { VolumeVotes } from './rules.ts'
 
@@ -18,7 +19,7 @@ export interface VolumeSurvival {
 export function evaluateVolumeSurvival(
   { poolNode }: Fleet,
   volume: PlacedVolume,
-  { stale, witnesses }: VolumeVotes,
+  { quorumMode = 'Auto', stale, witnesses }: VolumeVotes,
   lost: Uint8Array,
 ): VolumeSurvival {
   let replicas = 0
@@ -31,8 +32,7 @@ export function evaluateVolumeSurvival(
   let votes = replicas
   for (const node of witnesses) if (lost[node] !== 1) votes++
   const allVotes = volume.pools.length + witnesses.length
-  // Two votes have no majority to lose: such a volume goes on with one.
-  const majority = allVotes <= 2 || votes * 2 > allVotes
+  const majority = !enablesQuorum(quorumMode, allVotes) || isMajority(votes, allVotes)
   return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && majority }
 }
 

@@ -87,6 +87,18 @@ describe('the loss of each rack', () => {
     expect(told(fleet)[0]).toContain('proven, the remaining nodes have too little memory')
   })
 
+  it.each([
+    ['Off', ['n1', 'n2', 'n3'], true],
+    ['Auto', ['n1', 'n3'], true],
+    ['Majority', ['n1', 'n3'], false],
+  ] as const)('honours the quorum mode %s of the storage class', (quorumMode, nodes, holds) => {
+    const fleet = createTestFleet(FOUR)
+    putVolume(fleet, 'data', 10, [...nodes])
+    const rules = createTestRules({ volumes: { data: { quorumMode } } })
+
+    expect(verifyLoss(fleet, rules, 'rack').checks[0]!.holds).toBe(holds)
+  })
+
   it('counts votes: data alone is no quorum', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'two', 10, ['n1', 'n3'])

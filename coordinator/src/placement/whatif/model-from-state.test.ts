@@ -152,7 +152,7 @@ describe('the rules of what stands', () => {
     const nodes = FOUR.with(1, ['n2', 'a', 16, 'Offline'])
     const view = fleetView(createTestState(nodes, { ...STANDING, guarantees: [lossOfOne('')] }))
     const rules = placedRules(view)
-    expect(rules.votes('data')).toEqual({ witnesses: [3], stale: [] })
+    expect(rules.votes('data')).toEqual({ witnesses: [3], stale: [], quorumMode: 'Auto' })
     expect([...rules.gone!]).toEqual([0, 1, 0, 0])
     expect(rules.vm('db').standby).toBe('Any')
     expect(rules.vm('ci').standby, 'its volume has one replica').toBe('None')

@@ -1,6 +1,13 @@
 /** Builds the cluster model for simulations from the stored records. */
 import type { Flavor, Node, PlacementPolicy, VirtualMachine, Volume } from '@keelson/shared/model'
-import { engineOf, needsLocalReplica, policyId, poolId, type StateView } from '../../state/index.ts'
+import {
+  engineOf,
+  needsLocalReplica,
+  policyId,
+  poolId,
+  quorumModeOf,
+  type StateView,
+} from '../../state/index.ts'
 import { vmReport, volumeReport } from '../explain/index.ts'
 import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
@@ -59,7 +66,7 @@ export function placedRules(view: FleetView): PlacedRules {
       return rules
     },
     votes(name) {
-      const known = votes.get(name) ?? votesOf(view, state.volumes.get(name))
+      const known = votes.get(name) ?? votesOf(state, view, state.volumes.get(name))
       votes.set(name, known)
       return known
     },
@@ -132,7 +139,7 @@ function vmRules(
 
 const NO_VOTES: readonly number[] = []
 
-function votesOf(view: FleetView, record: Volume | undefined): VolumeVotes {
+function votesOf(state: StateView, view: FleetView, record: Volume | undefined): VolumeVotes {
   let witnesses = NO_VOTES
   let stale = NO_VOTES
   for (const { node, phase, pool, role } of record?.status.replicas ?? []) {
@@ -143,7 +150,7 @@ function votesOf(view: FleetView, record: Volume | undefined): VolumeVotes {
     const row = view.poolRow(poolId(node, pool))
     if (row >= 0) stale = [...stale, row]
   }
-  return { witnesses, stale }
+  return { witnesses, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
 }
 
 function roomOf(view: FleetView, record: Volume | undefined, share: MaskShare): ReplicaConstraints {

@@ -9,11 +9,11 @@ import {
   type ToleranceGap,
 } from '@keelson/shared/model'
 import { fleetView, placedRules, verifyLoss } from '../../../placement/index.ts'
-import { needsQuorum, type StateView } from '../../../state/index.ts'
+import { keepsMajority, needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
-import { keepsMajority, verdictOnLoss } from '../fencing/failover.ts'
+import { verdictOnLoss } from '../fencing/failover.ts'
 import { hasSurvivor } from '../fencing/policy.ts'
 import { type ControlPlane, outagesWithout } from '../node/control-plane.ts'
 

@@ -2,8 +2,8 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/model'
 import { sharesVolume } from '../../../placement/index.ts'
-import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
-import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
+import { keepsMajority, needsQuorum, type StateView } from '../../../state/index.ts'
+import { currentOffConfirmation } from '../../common/lookup.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { placeExistingVm } from '../../vms/vm/place.ts'
@@ -110,13 +110,4 @@ function keepsQuorum(
   if (!volume || !needsQuorum(state, volume)) return false
   if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
   return keepsMajority(state, volume, lost)
-}
-
-/** Whether most of the volume's voters are Ready on online nodes other than `lost`. */
-export function keepsMajority(state: StateView, volume: Volume, lost: readonly string[]): boolean {
-  const voters = votersOf(state, volume)
-  const left = voters.filter(
-    ({ node, phase }) => !lost.includes(node) && phase === 'Ready' && isOnline(state, node),
-  )
-  return left.length * 2 > voters.length
 }

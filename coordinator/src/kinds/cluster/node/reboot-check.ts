@@ -11,7 +11,7 @@ import {
   type Replica,
   type Volume,
 } from '@keelson/shared/model'
-import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
+import { countVotes, needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { findNode } from '../../common/lookup.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { isConnected, replicasNewerThan } from '../../storage/replica/newer-data.ts'
@@ -141,9 +141,10 @@ function harmToQuorum(state: StateView, volume: Volume, own: Replica): Harm | un
   const missing = others.filter(
     (other) => !isUp(state, other) && (isOffline(state, other) || !isConnected(own, other.node)),
   )
-  const left = others.length - missing.length
-  if (left * 2 > voters.length) return undefined
-  const votes = `only ${left} of ${voters.length} votes would be left, losing quorum for`
+  const left = countVotes(state, volume, (one) => one !== own && !missing.includes(one))
+  if (left.hasMajority) return undefined
+
+  const votes = `only ${left.present} of ${left.total} votes would be left, losing quorum for`
   if (missing.length === 0) return [votes, 'add a replica or a tie-breaker']
   return [`${stateWords(state, missing)}: ${votes}`, remedy(state, missing)]
 }

@@ -1,6 +1,6 @@
 /** Determines which replicas have DRBD quorum, from the reports of their nodes. */
 import { isDiskful, isJoining, isLinked, type Replica, type Volume } from '@keelson/shared/model'
-import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
+import { isMajority, needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { mayHaveMissedWrites } from './missed-writes.ts'
 
@@ -20,7 +20,7 @@ export function mayWriteAlone(state: StateView, volume: Volume, replica: Replica
   if (!isDiskful(replica) || replication?.quorum !== true) return false
   const voters = votersOf(state, volume).map(({ node }) => node)
   const linked = replication.peers.filter((peer) => isLinked(peer) && voters.includes(peer.node))
-  return (linked.length + 1) * 2 <= voters.length
+  return !isMajority(linked.length + 1, voters.length)
 }
 
 /**
@@ -49,7 +49,7 @@ export function supersedesByQuorum(
   const partition = voters.filter((one) => one === own || reaches(own, one))
   const confirms = (one: Replica): boolean =>
     one !== other && !reaches(one, other) && (!isDiskful(one) || isQuorate(state, one))
-  return partition.length * 2 > voters.length && partition.every(confirms)
+  return isMajority(partition.length, voters.length) && partition.every(confirms)
 }
 
 /** Whether the replica last reported quorum without an up-to-date peer, as with a tiebreaker. */

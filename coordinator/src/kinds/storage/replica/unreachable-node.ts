@@ -1,6 +1,6 @@
 /** Determines whether an unreachable node is lost, and whether it may still write to a volume. */
 import { countedReplicas, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
+import { isMajority, needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { mayHaveMissedWrites } from './missed-writes.ts'
@@ -75,7 +75,7 @@ export function lacksMajority(state: StateView, volume: Volume, node: string): b
   // One without data is connected to data only: other votes say nothing of it.
   const counted = isDiskful(own) ? votes : votes.filter(isDiskful)
   const elsewhere = counted.filter((one) => one !== own && isElsewhere(state, one, node))
-  return elsewhere.length * 2 > counted.length
+  return isMajority(elsewhere.length, counted.length)
 }
 
 /**
