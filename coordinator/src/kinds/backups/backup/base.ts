@@ -24,8 +24,8 @@ import { refuseVolume } from '../../common/refuse.ts'
 import {
   disconnectedFromWriter,
   disconnectedReplicaPair,
-  replicasNewerThan,
-} from '../../storage/replica/newer-data.ts'
+} from '../../storage/replica/connections.ts'
+import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { copyOn } from '../../storage/replica/snapshot-copies.ts'
 import { writerNodes } from '../../storage/snapshot/consistency-group.ts'

@@ -14,7 +14,8 @@ import {
 import { countVotes, needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { findNode } from '../../common/lookup.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
-import { isConnected, replicasNewerThan } from '../../storage/replica/newer-data.ts'
+import { isConnected } from '../../storage/replica/connections.ts'
+import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
 import { transfersOn } from '../../storage/replica/transfer.ts'
 
 /** What a reboot would do to a volume: words before and after its name. */

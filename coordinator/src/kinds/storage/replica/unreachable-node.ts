@@ -3,8 +3,8 @@ import { countedReplicas, isDiskful, type Replica, type Volume } from '@keelson/
 import { isMajority, needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
+import { isConnected } from './connections.ts'
 import { mayHaveMissedWrites } from './missed-writes.ts'
-import { isConnected } from './newer-data.ts'
 import { mayWriteAlone } from './reported-quorum.ts'
 
 /** Whether the node may write to the volume: it is attached, or has not finished detaching. */

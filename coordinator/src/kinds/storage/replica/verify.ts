@@ -14,7 +14,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
-import { disconnectedReplicaPair } from './newer-data.ts'
+import { disconnectedReplicaPair } from './connections.ts'
 import { refuseWhileOutOfSync } from './out-of-sync.ts'
 import { dataReplicas, requireInitialized } from './preconditions.ts'
 import {

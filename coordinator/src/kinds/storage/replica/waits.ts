@@ -7,7 +7,7 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { copyTimeMs, type Wait } from '../../../operations/index.ts'
 import { parkedNode, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { disconnectedReplicaPair } from './newer-data.ts'
+import { disconnectedReplicaPair } from './connections.ts'
 
 /** A wait for each replica and tiebreaker that is offline, not Ready, too small or disconnected. */
 export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] {

@@ -40,7 +40,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/newer-data.ts'
+import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/connections.ts'
 import { volumeClaim } from '../replica/volume-record.ts'
 import { provesReplicasIdentical } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'

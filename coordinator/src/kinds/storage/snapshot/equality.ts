@@ -4,7 +4,7 @@
  */
 import type { SnapshotMoment, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
-import { isConnected, outOfSyncBytes } from '../replica/newer-data.ts'
+import { isConnected, outOfSyncBytes } from '../replica/connections.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 
 /**

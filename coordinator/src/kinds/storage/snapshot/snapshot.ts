@@ -28,7 +28,7 @@ import {
 } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied, refuseVolume } from '../../common/refuse.ts'
 import { requirePoolCapacity } from '../replica/allocation.ts'
-import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/newer-data.ts'
+import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/connections.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { requireAvailable } from '../replica/volume-record.ts'

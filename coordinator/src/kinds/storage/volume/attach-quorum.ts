@@ -6,7 +6,7 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
-import { isConnected } from '../replica/newer-data.ts'
+import { isConnected } from '../replica/connections.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { isQuorate } from '../replica/reported-quorum.ts'
 
