@@ -2,7 +2,7 @@
 import { freePort } from '@keelson/shared/testing'
 import type { Ask } from '../kubernetes/api.ts'
 import { startControlPlane } from '../kubernetes/control-plane.ts'
-import { publishedKinds } from '../kubernetes/published-kinds.ts'
+import { installCrds, lacksCrds } from '../kubernetes/published-kinds.ts'
 import { until } from '../programs/index.ts'
 import { startCluster } from './cluster.ts'
 import type { Note } from './figures.ts'
@@ -22,11 +22,13 @@ interface Order {
 
 /** Orders databases, lets the layer make their objects, and starts it anew. */
 export async function benchOrders(note: Note): Promise<void> {
+  if (lacksCrds('the app benchmark', 'postgresql.cnpg.io')) return
+
   const port = await freePort()
   await using cluster = await startCluster(1)
   await using kubernetes = await startControlPlane()
   const { ask, kubectl } = kubernetes
-  await kubectl('apply', '--server-side', ...(await publishedKinds('cloudnative-pg')))
+  await installCrds(kubernetes, 'postgresql.cnpg.io')
   await kubectl('create', 'namespace', SPACE)
   const layer = await startLayer(cluster, kubernetes, port)
   try {

@@ -12,10 +12,13 @@ import { until } from '../programs/index.ts'
 import { type Driver, startDriver } from './driver.ts'
 import { giveDisk } from './operators/host.ts'
 import { everything, SPACE } from './orders.ts'
-import { ciliumKind, publishedKinds } from './published-kinds.ts'
+import { installCrds, installNetworkKind, lacksCrds } from './published-kinds.ts'
 
 const IN = ['--namespace', SPACE]
 const APPS = 'apps.cozystack.io'
+const POSTGRES_GROUP = 'postgresql.cnpg.io'
+
+const itWithPostgres = it.skipIf(lacksCrds('the Postgres app', POSTGRES_GROUP))
 
 let driver: Driver
 const kubectl = (...args: string[]) => driver.kubernetes.kubectl(...args)
@@ -117,12 +120,12 @@ it('warns of fields that change nothing, and refuses none', async () => {
   )
 })
 
-it('says which operator is missing, and goes on when it is there', async () => {
+itWithPostgres('says which operator is missing, and goes on when it is there', async () => {
   await order('db', { users: { ann: {} }, databases: { shop: {} }, replicsa: 3, tls: {} })
   const told = await shows(/install its operator/, 'get', 'postgres', 'db', ...IN, ...conditions)
   expect(told).toContain('spec.replicsa is not known; did you mean \\"replicas\\"?')
   expect(told).toContain('spec.tls does nothing')
-  await kubectl('apply', '--server-side', ...(await publishedKinds('cloudnative-pg')))
+  await installCrds(driver.kubernetes, POSTGRES_GROUP)
   await shows(/^postgres-db /m, 'get', 'clusters.postgresql.cnpg.io', ...IN)
   await shows(/0 of 2 servers are ready/, 'get', 'postgres', 'db', ...IN)
   const ready = { type: 'Ready', status: 'True', reason: 'ClusterIsReady', message: 'is ready' }
@@ -145,7 +148,7 @@ it('says which operator is missing, and goes on when it is there', async () => {
   await kubectl('delete', 'pods', '--selector=job-name=postgres-db-grants', ...IN)
 })
 
-it('keeps the passwords that it made, whatever is deleted', async () => {
+itWithPostgres('keeps the passwords that it made, whatever is deleted', async () => {
   const read = () =>
     kubectl('get', 'secret', 'postgres-db-credentials', ...IN, '-o', 'jsonpath={.data.ann}')
   const before = await read()
@@ -173,7 +176,7 @@ const INGRESS = [
   },
 ]
 
-it('limits the pods of an app to the rules of its security group', async () => {
+itWithPostgres('limits the pods of an app to the rules of its security group', async () => {
   const { apply, ask } = driver.kubernetes
   const cluster = await ask(
     'GET',
@@ -203,10 +206,10 @@ it('limits the pods of an app to the rules of its security group', async () => {
   expect(await kubectl('get', 'netpol', ...IN, '-o', 'name')).toMatch(/securitygroup-sg-e2e$/m)
 })
 
-it('makes policies of Cilium as soon as that is the network, as Cozystack does', async () => {
+itWithPostgres('switches to Cilium policies when Cilium is installed', async () => {
   const { apply } = driver.kubernetes
   await shows(/securitygroup-sg-e2e/, 'get', 'netpol', ...IN)
-  await kubectl('apply', '--server-side', '-f', await ciliumKind('ciliumnetworkpolicies'))
+  await installNetworkKind(driver.kubernetes, 'CiliumNetworkPolicy')
   await shows(/^ciliumnetworkpolicies/m, 'api-resources', '--api-group', 'cilium.io', '-o', 'name')
   const other = { endpointSelector: { matchLabels: { app: 'untouched' } }, ingress: [{}] }
   const theirs = { apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy', spec: other }
@@ -238,7 +241,7 @@ it('refuses rules that no network could carry out', async () => {
   await refuses({ fromApp: [{ name: 'x' }] }, /kind: Required/)
 })
 
-it('refuses what cannot be, and takes away what is no longer wanted', async () => {
+itWithPostgres('refuses what cannot be, and takes away what is no longer wanted', async () => {
   await expect(order('db', { storageClass: 'other' })).rejects.toThrow(/class is immutable/)
   await expect(order('db', { size: '1Gi' })).rejects.toThrow(/can only grow/)
   await expect(order('no', { size: 'big' })).rejects.toThrow(/must be a quantity/)

@@ -1,18 +1,20 @@
-/** Bundles on a real API server, with helm, and charts as their makers publish them. */
-import { readFile, writeFile } from 'node:fs/promises'
+/** Bundles on a real API server, with Helm and Flux's CRDs. */
+import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { execute } from '../e2e/cluster.ts'
 import { until } from '../programs/index.ts'
 import { type ChartRepository, startChartRepository } from './chart-repository.ts'
 import { type ControlPlane, startControlPlane } from './control-plane.ts'
 import { kubernetesProgram } from './programs.ts'
-import { moduleDirectory, publishedKinds } from './published-kinds.ts'
+import { lacksCrds, readCrds } from './published-kinds.ts'
 import { RELEASES } from './releases.ts'
 
 const KEELSON = fileURLToPath(new URL('../../keelson', import.meta.url))
-const METALLB = 'go.universe.tf/metallb@v0.16.1'
+const FLUX_SOURCES = 'source.toolkit.fluxcd.io'
+
+const it = test.skipIf(lacksCrds('bundles', FLUX_SOURCES))
 
 let kubernetes: ControlPlane
 let charts: ChartRepository
@@ -20,14 +22,12 @@ let own: string
 
 beforeAll(async () => {
   kubernetes = await startControlPlane()
-  const definitions = (await publishedKinds('flux-source')).filter((one) => one !== '-f')
-  const texts = await Promise.all(definitions.map((file) => readFile(file, 'utf8')))
+  const sources = readCrds(FLUX_SOURCES).join('\n---\n')
   charts = await startChartRepository([
     {
       name: 'flux',
-      files: { 'crds/source.yaml': texts.join('\n'), 'crds/helm.yaml': JSON.stringify(RELEASES) },
+      files: { 'crds/source.yaml': sources, 'crds/helm.yaml': JSON.stringify(RELEASES) },
     },
-    join(await moduleDirectory(METALLB), 'charts/metallb'),
   ])
   own = join(kubernetes.directory, 'own.yaml')
   const address = 'https://charts.example.org'

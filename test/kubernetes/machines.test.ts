@@ -11,7 +11,7 @@ import { type Program, until } from '../programs/index.ts'
 import { type Driver, startDriver } from './driver.ts'
 import { installKubeVirt, installWebhooks, playKubeVirt, recording, virtctl } from './kubevirt.ts'
 import { serveHotplug } from './kubevirt-hotplug.ts'
-import { moduleDirectory } from './published-kinds.ts'
+import { installNetworkKind } from './published-kinds.ts'
 import { HOSTS, startSimulatedHosts } from './simulated-hosts.ts'
 
 const SPACE = 'tenant-test'
@@ -31,9 +31,7 @@ beforeAll(async () => {
   hosts = await startSimulatedHosts(driver)
   await kubectl('create', 'namespace', SPACE)
   await kubectl('create', 'namespace', 'cozy-public')
-  const client = 'github.com/k8snetworkplumbingwg/network-attachment-definition-client@v1.7.7'
-  const multus = join(await moduleDirectory(client), 'artifacts/networks-crd.yaml')
-  await kubectl('apply', '--filename', multus)
+  await installNetworkKind(driver.kubernetes, 'NetworkAttachmentDefinition')
 })
 
 afterAll(async () => {

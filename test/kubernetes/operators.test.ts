@@ -1,14 +1,33 @@
 /** What managed apps become, held to the definitions that operators publish. */
-import { createCrdValidator } from '@keelson/shared/apps'
+import { createCrdValidator, type Definition } from '@keelson/shared/apps'
 import { expect, it } from 'vitest'
+import { parse } from 'yaml'
 import { everything } from './orders.ts'
-import { OPERATORS, publishedDefinitions } from './published-kinds.ts'
+import { lacksCrds, readCrds } from './published-kinds.ts'
+
+const GROUPS = [
+  'barmancloud.cnpg.io',
+  'bootstrap.cluster.x-k8s.io',
+  'cert-manager.io',
+  'clickhouse.altinity.com',
+  'clickhouse-keeper.altinity.com',
+  'cluster.x-k8s.io',
+  'kustomize.toolkit.fluxcd.io',
+  'postgresql.cnpg.io',
+  'source.toolkit.fluxcd.io',
+]
 
 const made = everything()
 
-it.each(OPERATORS)('makes what %s takes', async (operator) => {
+it.for(GROUPS)('generates objects that are valid for the CRDs of %s', (group, { skip }) => {
+  skip(lacksCrds('a schema check', group))
+
+  // Parsing the CRDs of unused kinds would take most of the time.
   const kinds = new Set(made.map(({ object }) => object.kind))
-  const definitions = await publishedDefinitions(operator, kinds)
+  const definitions = readCrds(group)
+    .filter((text) => kinds.has(/^ {4}kind: (\w+)$/m.exec(text)?.[1] ?? ''))
+    .map((text) => parse(text) as Definition)
+
   const known = definitions.flatMap(({ spec: { group, names, versions } }) =>
     versions.map(({ name }) => `${group}/${name} ${names.kind}`),
   )

@@ -1,70 +1,78 @@
-/** Definitions of operators, from the packages that their makers publish. */
-import { execFile } from 'node:child_process'
-import { readdir, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { promisify } from 'node:util'
-import type { Definition } from '@keelson/shared/apps'
-import { parse } from 'yaml'
+/**
+ * Other projects' CRDs. They are read from files named `PLURAL.GROUP.yaml` anywhere below the
+ * directory KEELSON_CRDS; see test/README.md.
+ */
+import { globSync, readFileSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import type { ControlPlane } from './control-plane.ts'
 
-/** Go modules, and where in them the definitions are. */
-const MODULES = {
-  'cert-manager': ['github.com/cert-manager/cert-manager@v1.21.3', 'deploy/crds'],
-  clickhouse: [
-    'github.com/altinity/clickhouse-operator@v0.0.0-20260924113527-82498653e845',
-    'deploy/operator/parts',
+const CRDS = process.env.KEELSON_CRDS ?? ''
+
+/** The files with the CRDs of an API group, such as "postgresql.cnpg.io". */
+function crdFiles(group: string): readonly string[] {
+  if (!CRDS) return []
+
+  return globSync(`**/+([a-z0-9-]).${group}.yaml`, { cwd: CRDS })
+    .sort()
+    .map((file) => resolve(CRDS, file))
+}
+
+/** The YAML text of each CRD of an API group. */
+export function readCrds(group: string): readonly string[] {
+  return crdFiles(group).map((file) => readFileSync(file, 'utf8'))
+}
+
+/** Whether a test must be skipped for lack of an API group's CRDs. Prints the reason. */
+export function lacksCrds(test: string, group: string): boolean {
+  const isMissing = crdFiles(group).length === 0
+  if (isMissing) process.stderr.write(`skipping ${test}: KEELSON_CRDS has no CRDs of ${group}\n`)
+
+  return isMissing
+}
+
+/** Installs the CRDs of an API group. */
+export async function installCrds({ kubectl }: ControlPlane, group: string): Promise<void> {
+  await kubectl('apply', '--server-side', ...crdFiles(group).flatMap((file) => ['-f', file]))
+}
+
+/** Kinds whose presence tells the Kubernetes layer which network plugins the cluster has. */
+const NETWORK_KINDS = {
+  CiliumNetworkPolicy: ['cilium.io/v2', 'ciliumnetworkpolicies', 'cnp', 'Namespaced'],
+  CiliumClusterwideNetworkPolicy: [
+    'cilium.io/v2',
+    'ciliumclusterwidenetworkpolicies',
+    'ccnp',
+    'Cluster',
   ],
-  'cloudnative-pg': ['github.com/cloudnative-pg/cloudnative-pg@v1.30.2', 'config/crd/bases'],
-  'cluster-api': ['sigs.k8s.io/cluster-api@v1.14.2', 'core/config/crd/bases'],
-  'cluster-api-kubeadm': ['sigs.k8s.io/cluster-api@v1.14.2', 'bootstrap/kubeadm/config/crd/bases'],
-  'flux-kustomize': ['github.com/fluxcd/kustomize-controller@v1.9.6', 'config/crd/bases'],
-  'flux-source': ['github.com/fluxcd/source-controller@v1.9.6', 'config/crd/bases'],
+  NetworkAttachmentDefinition: [
+    'k8s.cni.cncf.io/v1',
+    'network-attachment-definitions',
+    'net-attach-def',
+    'Namespaced',
+  ],
 } as const
 
-/** An operator whose definitions are in a Go module. */
-export type Operator = keyof typeof MODULES
-/** All of them. */
-export const OPERATORS = Object.keys(MODULES) as readonly Operator[]
+/** Installs a network plugin's CRD. If it is not supplied, the kind accepts any fields. */
+export async function installNetworkKind(
+  { apply, kubectl }: ControlPlane,
+  kind: keyof typeof NETWORK_KINDS,
+): Promise<void> {
+  const [apiVersion, plural, shortName, scope] = NETWORK_KINDS[kind]
+  const schemaless = schemalessDefinition(apiVersion, kind)
+  const name = `${plural}.${schemaless.spec.group}`
 
-/** Directory of a Go module, such as "sigs.k8s.io/cluster-api@v1.14.2". */
-export async function moduleDirectory(module: string): Promise<string> {
-  const { stdout } = await promisify(execFile)('go', ['mod', 'download', '-json', module])
-  return (JSON.parse(stdout) as { readonly Dir: string }).Dir
-}
+  const supplied = crdFiles(schemaless.spec.group).find((file) => basename(file) === `${name}.yaml`)
+  if (supplied) {
+    await kubectl('apply', '--server-side', '-f', supplied)
+    return
+  }
 
-/** File with the definition of a kind of Cilium, by its plural. */
-export async function ciliumKind(plural: string): Promise<string> {
-  const directory = await moduleDirectory('github.com/cilium/cilium@v1.19.5')
-  return join(directory, `pkg/k8s/apis/cilium.io/client/crds/v2/${plural}.yaml`)
-}
-
-/** The module of an operator with its version, such as "sigs.k8s.io/cluster-api@v1.14.2". */
-export function versionOf(operator: Operator): string {
-  return MODULES[operator][0]
-}
-
-async function filesOf(operator: Operator): Promise<readonly string[]> {
-  const [module, path] = MODULES[operator]
-  const directory = join(await moduleDirectory(module), path)
-  const files = (await readdir(directory)).filter((file) => file.endsWith('.yaml'))
-  return files.filter((file) => file !== 'kustomization.yaml').map((file) => join(directory, file))
-}
-
-/** The definitions of an operator as arguments of `kubectl apply`. */
-export async function publishedKinds(operator: Operator): Promise<readonly string[]> {
-  return (await filesOf(operator)).flatMap((file) => ['-f', file])
-}
-
-/** The definitions of some kinds; those of others are not even parsed, which would take long. */
-export async function publishedDefinitions(
-  operator: Operator,
-  kinds: ReadonlySet<string>,
-): Promise<readonly Definition[]> {
-  const files = await filesOf(operator)
-  const texts = await Promise.all(files.map((file) => readFile(file, 'utf8')))
-  return texts
-    .flatMap((text) => text.split(/^---$/m))
-    .filter((text) => kinds.has(/^ {4}kind: (\w+)$/m.exec(text)?.[1] ?? ''))
-    .map((text) => parse(text) as Definition)
+  process.stderr.write(`not checking the schema of ${kind}: KEELSON_CRDS has no ${name}\n`)
+  await apply({
+    ...schemaless,
+    metadata: { name },
+    spec: { ...schemaless.spec, scope, names: { kind, plural, shortNames: [shortName] } },
+  })
 }
 
 /** A CRD that accepts any fields, for a kind whose operator does not run. */

@@ -9,7 +9,7 @@ import { access, connect, type PlainClient, until } from '../programs/index.ts'
 import { type Driver, startDriver } from './driver.ts'
 import { claimOf } from './objects.ts'
 import { kubernetesProgram } from './programs.ts'
-import { ciliumKind } from './published-kinds.ts'
+import { installNetworkKind } from './published-kinds.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const MIB = 2n ** 20n
@@ -28,12 +28,7 @@ beforeAll(async () => {
     parameters: { replicas: '1' },
   })
   // As far as the layer sees it, the network is Cilium.
-  await kubectl(
-    'apply',
-    '--server-side',
-    '-f',
-    await ciliumKind('ciliumclusterwidenetworkpolicies'),
-  )
+  await installNetworkKind(driver.kubernetes, 'CiliumClusterwideNetworkPolicy')
   await says('tenant-root', 'root', /^can be used$/)
 })
 afterAll(async () => {

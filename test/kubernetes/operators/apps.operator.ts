@@ -4,6 +4,7 @@ import { installTools } from '../../suites/packages.ts'
 import { installKeelson, startNode, type TestNode } from '../node/index.ts'
 import { httpCacheTests, tcpBalancerTests } from './apps/balancers.ts'
 import { clickHouseTests } from './apps/clickhouse.ts'
+import { BARMAN_MANIFEST, CNPG_MANIFEST } from './apps/cloudnative-pg.ts'
 import { etcdTests } from './apps/etcd.ts'
 import { ferretDbTests } from './apps/ferretdb.ts'
 import { kafkaTests } from './apps/kafka.ts'
@@ -18,6 +19,7 @@ import { seaweedFsTests } from './apps/seaweedfs.ts'
 import { serverTests } from './apps/servers.ts'
 import { createTenant, type Tenant } from './apps/tenant.ts'
 import { vpnTests } from './apps/vpn.ts'
+import { lacksParts } from './supplied-parts.ts'
 
 let node: TestNode
 let tenant: Tenant
@@ -49,13 +51,13 @@ beforeAll(async () => {
 afterAll(() => node?.[Symbol.asyncDispose]())
 
 // The apps mostly wait, so they run side by side.
-describe.concurrent.each([
+describe.concurrent.for([
   ['TCPBalancer', tcpBalancerTests],
   ['HTTPCache', httpCacheTests],
   ['NATS', natsTests],
-  ['SeaweedFS', seaweedFsTests],
-  ['Postgres', postgresTests],
-  ['Postgres backups', postgresBackupTests],
+  ['SeaweedFS', seaweedFsTests, CNPG_MANIFEST],
+  ['Postgres', postgresTests, CNPG_MANIFEST],
+  ['Postgres backups', postgresBackupTests, CNPG_MANIFEST, BARMAN_MANIFEST],
   ['FerretDB', ferretDbTests],
   ['MariaDB', mariaDbTests],
   ['MySQL backups', mariaDbBackupTests],
@@ -67,6 +69,7 @@ describe.concurrent.each([
   ['VPN', vpnTests],
   ['Kamaji', kamajiTests],
   ['servers without their operators', serverTests],
-] as const)('%s', (_, declare) => {
-  describe('in pods', { concurrent: false }, () => declare(() => tenant))
+] as const)('%s', ([title, declare, ...parts]) => {
+  const skip = lacksParts(title, ...parts)
+  describe('in pods', { concurrent: false, skip }, () => declare(() => tenant))
 })

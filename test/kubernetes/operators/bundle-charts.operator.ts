@@ -17,7 +17,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { type ControlPlane, startControlPlane } from '../control-plane.ts'
 import { everything, SPACE } from '../orders.ts'
-import { ciliumKind } from '../published-kinds.ts'
+import { installNetworkKind } from '../published-kinds.ts'
 import { applyDocuments, documentsOf, fieldOf, renderChart } from './chart-installer.ts'
 import { CHARTS, copyChart } from './local-charts.ts'
 import { lacksCharts } from './supplied-parts.ts'
@@ -45,12 +45,7 @@ async function startCluster(): Promise<void> {
   // Their operators install these CRDs at run time.
   const kinds = ['VirtualMachineClusterInstancetype', 'VirtualMachineClusterPreference']
   await applyDocuments(kubernetes, 'default', kinds.map(instanceTypeDefinition))
-  await kubernetes.kubectl(
-    'create',
-    '--validate=false',
-    '-f',
-    await ciliumKind('ciliumclusterwidenetworkpolicies'),
-  )
+  await installNetworkKind(kubernetes, 'CiliumClusterwideNetworkPolicy')
 }
 
 /** A CRD that accepts any fields: the tests' KubeVirt types are older than the bundle's. */
@@ -109,7 +104,10 @@ describe.skipIf(lacksCharts('bundle charts'))('with the charts in KEELSON_CHARTS
     )
     beforeAll(() => applyDocuments(kubernetes, 'default', foundation))
 
-    it.each(chosen)('$component.name', async (one) => {
+    // Loki is licensed under the AGPL, so no test uses its chart.
+    const tested = chosen.filter(({ component }) => component.chart !== 'loki')
+
+    it.each(tested)('$component.name', async (one) => {
       const { name } = one.component
       const documents = await install(one)
       const groups = new Set(documents.map((text) => fieldOf(text, 'apiVersion').split('/')[0]!))

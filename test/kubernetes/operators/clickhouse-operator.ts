@@ -8,10 +8,14 @@ import { parse } from 'yaml'
 import { startContainer } from '../containers.ts'
 import type { ControlPlane } from '../control-plane.ts'
 import { operatorProgram } from '../programs.ts'
-import { moduleDirectory, publishedKinds, versionOf } from '../published-kinds.ts'
+import { installCrds, lacksCrds } from '../published-kinds.ts'
 import type { Network } from './clickhouse-network.ts'
 import { type Place, relay } from './relay.ts'
+import { lacksParts, suppliedPart } from './supplied-parts.ts'
 
+const MODULE = 'github.com/altinity/clickhouse-operator@v0.0.0-20260924113527-82498653e845'
+const CONFIG = 'clickhouse-operator-config/config.yaml'
+const GROUPS = ['clickhouse.altinity.com', 'clickhouse-keeper.altinity.com']
 const APP = join(import.meta.dirname, '../../../bundles/apps/clickhouse.yaml')
 const PERIOD_MS = 500
 
@@ -28,14 +32,18 @@ interface Pod {
   readonly status: { readonly containerStatuses?: readonly { readonly started?: boolean }[] }
 }
 
+/** Whether a test must be skipped for lack of the operator's files. Prints the reason. */
+export function lacksClickHouseOperator(test: string): boolean {
+  return lacksParts(test, CONFIG) || GROUPS.some((group) => lacksCrds(test, group))
+}
+
 /** Starts the operator for the apps of a namespace; its kinds are installed first. */
 export async function startClickHouseOperator(
   kubernetes: ControlPlane,
   namespace: string,
 ): Promise<AsyncDisposable> {
-  const { directory, kubeconfig, kubectl, server } = kubernetes
-  await kubectl('apply', '--server-side', ...(await publishedKinds('clickhouse')))
-  const module = versionOf('clickhouse')
+  const { directory, kubeconfig, server } = kubernetes
+  for (const group of GROUPS) await installCrds(kubernetes, group)
   const hosts = join(directory, 'hosts')
   await writeFile(hosts, '')
   const asked: Place = { host: '127.0.0.1', port: Number(new URL(server).port) }
@@ -46,8 +54,8 @@ export async function startClickHouseOperator(
     hosts,
     version: parse(await readFile(APP, 'utf8')).values.release,
     operator: {
-      program: await operatorProgram(module, 'cmd/operator'),
-      args: ['-config', join(await moduleDirectory(module), 'config/config.yaml')],
+      program: await operatorProgram(MODULE, 'cmd/operator'),
+      args: ['-config', suppliedPart(CONFIG)],
       environment: {
         KUBECONFIG: kubeconfig,
         HOME: directory,

@@ -1,10 +1,12 @@
 /** The lifecycle of a managed ClickHouse with its real operator. */
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { until } from '../../programs/index.ts'
 import { type Driver, startDriver } from '../driver.ts'
-import { startClickHouseOperator } from './clickhouse-operator.ts'
+import { lacksClickHouseOperator, startClickHouseOperator } from './clickhouse-operator.ts'
 import { giveDisk } from './host.ts'
 import { createTenant, SPACE, type Tenant } from './tenant.ts'
+
+const it = test.skipIf(lacksClickHouseOperator('ClickHouse'))
 
 let driver: Driver
 let operator: AsyncDisposable

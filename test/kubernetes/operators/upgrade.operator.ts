@@ -8,7 +8,7 @@ import {
   type TestNode,
   upgradeChart,
 } from '../node/index.ts'
-import { installCloudNativePg } from './apps/cloudnative-pg.ts'
+import { CNPG_MANIFEST, installCloudNativePg } from './apps/cloudnative-pg.ts'
 import { mariaDbClient } from './apps/mariadb.ts'
 import { installMariaDb, lacksMariaDb } from './apps/mariadb-operator.ts'
 import { postgresClient } from './apps/postgres.ts'
@@ -27,7 +27,13 @@ import { lacksParts, suppliedPart } from './supplied-parts.ts'
 
 const TITLE = 'an upgrade from 0.3.0'
 const RELEASE = 'keelson-0.3.0'
-const PARTS = [RELEASE, 'redis-operator', 'rabbitmq-cluster-operator', 'rabbitmq-topology-operator']
+const PARTS = [
+  RELEASE,
+  CNPG_MANIFEST,
+  'redis-operator',
+  'rabbitmq-cluster-operator',
+  'rabbitmq-topology-operator',
+]
 const SERVER = { replicas: 1, size: '3Gi' }
 const ACCESS = { roles: { admin: ['ann'] } }
 const CREATE = "CREATE TABLE items AS SELECT 'apple' AS name"

@@ -1,17 +1,23 @@
-/** CloudNativePG and its backup plugin in pods, from the manifests in their Go modules. */
+/** CloudNativePG and its backup plugin in pods, from their release manifests. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { addImage, type ImageSpec, runCommand, type TestNode } from '../../node/index.ts'
 import { operatorProgram } from '../../programs.ts'
-import { moduleDirectory, versionOf } from '../../published-kinds.ts'
+import { suppliedPart } from '../supplied-parts.ts'
 import { once } from './tenant.ts'
 
-const OPERATOR = versionOf('cloudnative-pg')
+const OPERATOR = 'github.com/cloudnative-pg/cloudnative-pg@v1.30.2'
 const VERSION = OPERATOR.split('@v')[1]
 const PLUGIN = 'github.com/cloudnative-pg/plugin-barman-cloud@v0.15.0'
 const NAMESPACE = 'cnpg-system'
 const ACCOUNT = 'echo postgres:x:26:26::/var/lib/postgresql:/bin/sh >>etc/passwd'
+
+/** The operator's release manifest in KEELSON_PARTS. */
+export const CNPG_MANIFEST: string = `cnpg-${VERSION}.yaml`
+
+/** The backup plugin's release manifest in KEELSON_PARTS. */
+export const BARMAN_MANIFEST = 'plugin-barman-cloud.yaml'
 
 /** Debian's PostgreSQL 15. */
 export const POSTGRES: ImageSpec = {
@@ -94,7 +100,7 @@ export const installCloudNativePg = once(async (node: TestNode) => {
     script: 'ln -s operator/manager_amd64 manager',
     user: 65532,
   })
-  const file = join(await moduleDirectory(OPERATOR), `releases/cnpg-${VERSION}.yaml`)
+  const file = suppliedPart(CNPG_MANIFEST)
   await install(node, file, name, { name: 'POSTGRES_IMAGE_NAME', value: POSTGRES.name })
 })
 
@@ -115,6 +121,6 @@ export async function installBackupPlugin(node: TestNode): Promise<void> {
   })
   await issueCertificate(node, NAMESPACE, 'barman-cloud-server-tls', ['barman-cloud'])
   await issueCertificate(node, NAMESPACE, 'barman-cloud-client-tls', ['barman-cloud-client'])
-  const file = join(await moduleDirectory(PLUGIN), 'manifest.yaml')
+  const file = suppliedPart(BARMAN_MANIFEST)
   await install(node, file, name, { name: 'SIDECAR_IMAGE', value: name })
 }
