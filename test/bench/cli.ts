@@ -1,5 +1,7 @@
 /** Wall time of CLI commands, compared with `node -e 0`. */
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { startCluster } from './cluster.ts'
 import type { Note } from './figures.ts'
@@ -38,4 +40,35 @@ export async function benchCli(note: Note): Promise<void> {
       better: 'lower',
     })
   }
+
+  await benchDeadCoordinator(note, cluster.access.server, (servers) =>
+    run(KEELSON, ['node', 'list', '--server', servers]),
+  )
+}
+
+/** A command whose first coordinator never answers, compared with one that names the leader. */
+async function benchDeadCoordinator(
+  note: Note,
+  leader: string,
+  timeCommand: (servers: string) => Promise<number>,
+): Promise<void> {
+  const silent = createServer((socket) => socket.on('error', () => {}).resume())
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  const dead = `127.0.0.1:${(silent.address() as AddressInfo).port}`
+
+  const withDeadMs: number[] = []
+  const directMs: number[] = []
+  for (let index = 0; index < RUNS; index++) {
+    withDeadMs.push(await timeCommand(`${dead},${leader}`))
+    directMs.push(await timeCommand(leader))
+  }
+  silent.close()
+
+  note({
+    name: 'CLI: node list with a dead coordinator',
+    value: median(withDeadMs),
+    peer: median(directMs),
+    unit: 'ms',
+    better: 'lower',
+  })
 }

@@ -49,6 +49,7 @@ const READS = /\/(Get|List)\w*$/
 export function createClient(target: Target, options: ClientOptions): Client {
   const { onRecall, signal, timeoutMs } = options
   const channel = createChannel({
+    racesConnections: true,
     servers: target.servers,
     addressBook: openAddressBook(target.servers, target.addressBookPath),
     authorityPem: target.authorityPem,

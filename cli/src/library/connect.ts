@@ -45,6 +45,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Keelson> {
   const { authorityPem, servers, token, warnings } = await targetOf(options)
   for (const warning of warnings) process.emitWarning(warning, 'KeelsonWarning')
   const channel = createChannel({
+    racesConnections: true,
     servers,
     authorityPem,
     // With several addresses, calling the leader directly saves a hop.

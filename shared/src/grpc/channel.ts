@@ -28,6 +28,11 @@ interface ServersOptions extends LimitOptions {
   readonly addressBook?: AddressBook | undefined
   /** How long to wait for one server's handshake before trying the next; 5 s by default. */
   readonly connectTimeoutMs?: number
+  /**
+   * Connects to the next server while one is slow to answer. Agents do not, because they would
+   * multiply the handshakes that a busy coordinator has queued.
+   */
+  readonly racesConnections?: boolean
   /** Lets a standby forward calls. By default it refuses them, and the next server is tried. */
   readonly acceptsForwarding?: boolean
   /** Bearer token of a user. */
@@ -61,6 +66,7 @@ export interface Channel {
   readonly connectTimeoutMs: number
   readonly addressBook?: AddressBook
   readonly acceptsForwarding?: boolean
+  readonly racesConnections?: boolean
   readonly reports: ReportCodec | undefined
   /** Cancels calls under way and closes every connection. */
   close(): void
@@ -70,7 +76,11 @@ export interface Channel {
 export function createChannel(options: ChannelOptions): Channel {
   const { acceptsForwarding = false, addressBook, connectTimeoutMs, reports } = options
   const connections = options.servers.map((address) => connection(address, options))
-  const channel = { ...channelOver(connections, { connectTimeoutMs, reports }), acceptsForwarding }
+  const channel = {
+    ...channelOver(connections, { connectTimeoutMs, reports }),
+    acceptsForwarding,
+    racesConnections: options.racesConnections ?? false,
+  }
   return addressBook ? withLearned(channel, addressBook, options) : channel
 }
 

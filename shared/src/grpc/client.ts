@@ -11,6 +11,7 @@ import { LONGEST_TIMER_MS } from '../runtime/index.ts'
 import { COORDINATORS_HEADER } from './address-book.ts'
 import { LEADER_ONLY_HEADER } from './calls.ts'
 import type { Channel, Connection } from './channel.ts'
+import { createConnectionRace } from './connection-race.ts'
 import { createDuplexSession, type DuplexSession } from './duplex.ts'
 import type { DuplexMethod, StreamMethod, UnaryMethod } from './methods.ts'
 import { fromServiceError, isSafeToRetryElsewhere } from './status.ts'
@@ -181,14 +182,22 @@ async function onAnyServer<T>(
   attempt: (connection: Connection) => Promise<T>,
 ): Promise<T> {
   const failures: KeelsonError[] = []
+  const race = createConnectionRace((connection) => {
+    const timeoutMs = connection.connectTimeoutMs ?? channel.connectTimeoutMs
+    return connected(connection, Math.min(deadline, Date.now() + timeoutMs), options)
+  })
+
   const candidates = new Set(channel.connections())
-  for (const connection of candidates) {
+  const tried = new Set<Connection>()
+  while (tried.size < candidates.size) {
+    const untried = [...candidates].filter((one) => !tried.has(one))
+    const { connection, outcome } = await race(
+      channel.racesConnections ? untried : untried.slice(0, 1),
+    )
+    tried.add(connection)
+
     try {
-      await connected(
-        connection,
-        Math.min(deadline, Date.now() + (connection.connectTimeoutMs ?? channel.connectTimeoutMs)),
-        options,
-      )
+      await outcome
       const result = await attempt(connection)
       channel.prefer(connection)
       return result
