@@ -3647,6 +3647,7 @@ const StoragePoolStatusShape: Shape = {
   availableBytes: { maybe: 0 },
   recoveryKeyShownAt: { maybe: TIME },
   wearPercent: { maybe: 0 },
+  nodeOffline: { maybe: false },
 }
 
 const SpaceSampleShape: Shape = {
@@ -4897,6 +4898,7 @@ const FindingShape: Shape = {
   count: 0,
   since: { maybe: TIME },
   command: '',
+  causedBy: { maybe: '' },
 }
 
 const FailureToleranceShape: Shape = {

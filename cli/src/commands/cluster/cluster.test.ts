@@ -30,7 +30,16 @@ describe('cluster status', () => {
         { address: 'c3:7443', version: '0.1.0' },
       ],
       counts: { volumes: 3n, 'nodes.online': 2n },
-      controllers: [{ name: 'volume-phase', passes: 9n, lastError: 'no' }],
+      controllers: [{ name: 'volume-phase', passes: 9n, lastError: 'no' }, { name: 'healing' }],
+      findings: [
+        {
+          reason: 'HostOffline',
+          urgency: 1,
+          summary: 'n1 is offline',
+          command: 'keelson node show n1',
+        },
+        { reason: 'CoordinatorDown', summary: 'Coordinator c4 is down', causedBy: 'HostOffline' },
+      ],
     })
     cluster.services = { cluster: { getClusterStatus: async () => ({ status }) } }
     const { stdout } = await cluster.run('cluster status', { clock })
@@ -41,6 +50,11 @@ describe('cluster status', () => {
     expect(stdout).toMatch(/\n {2}c2:7443 +leader +0.1.0 +- +-\n/)
     expect(stdout).toMatch(/\n {2}c3:7443 +standby +0.1.0 +all +-\n/)
     expect(stdout).toMatch(/\n {2}volume-phase +9 +- +0s +no\n/)
+    expect(stdout).toContain(
+      '  now   n1 is offline\n        Coordinator c4 is down\n        $ keelson node show n1\nCoordinators:',
+    )
+    expect(stdout).not.toContain('healing')
+    expect((await cluster.run('cluster status -o wide', { clock })).stdout).toContain('healing')
   })
 })
 

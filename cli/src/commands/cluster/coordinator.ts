@@ -61,6 +61,10 @@ const list = defineVerb({
       session.progress.note(
         `if it is permanently gone: keelson cluster coordinator remove ${address}, or with your own etcd: keelson cluster coordinator forget ${address}`,
       )
+
+    for (const { endpoint, problem } of cluster.storeMembers) {
+      if (problem !== '') session.progress.note(`etcd member ${endpoint}: ${problem}`)
+    }
   },
 })
 

@@ -4,10 +4,8 @@ import {
   ClusterServiceService,
   type ClusterStatus,
   type ControllerStatus,
-  type Finding,
   GetClusterStatusResponse,
   type StoreMember,
-  Urgency,
 } from '@keelson/shared/api'
 import {
   age,
@@ -23,13 +21,14 @@ import {
 import { requireResponseField } from '../../resource/index.ts'
 import { defineVerb } from '../../verb/index.ts'
 import { coordinatorColumns, coordinatorRows } from './coordinator.ts'
+import { describeFindings } from './findings.ts'
 import { describeTolerance } from './tolerance.ts'
 
 /** `cluster status`. */
 export const status = defineVerb({
   name: 'status',
   summary: 'show cluster health',
-  examples: ['cluster status', 'cluster status -o json'],
+  examples: ['cluster status', 'cluster status -o wide', 'cluster status -o json'],
   async run({ session }) {
     const client = await session.client()
     const response = await client.call(ClusterServiceService.getClusterStatus, {
@@ -42,22 +41,13 @@ export const status = defineVerb({
       human({ paint, wide, nowMs }) {
         const description = describe(paint, wide)
         describeStatus(cluster, description, nowMs)
+        const controllers = cluster.controllers.filter(({ lastError }) => wide || lastError !== '')
+        describeControllers(controllers, description, nowMs)
         return description.text()
       },
     })
   },
 })
-
-const FINDINGS: readonly Column<Finding>[] = [
-  {
-    title: 'WHEN',
-    cell: ({ urgency }) => (urgency === Urgency.URGENCY_NOW ? 'now' : 'soon'),
-    tone: (text) => (text === 'now' ? 'bad' : 'warning'),
-  },
-  { title: 'WHAT', cell: ({ summary }) => summary },
-  { title: 'EFFECT', cell: ({ effect }) => effect },
-  { title: 'COMMAND', cell: ({ command }) => command },
-]
 
 /** How the coordinator and its store run. */
 function operating(cluster: ClusterStatus, nowMs: number): [label: string, value: string][] {
@@ -90,7 +80,7 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
     ...(cluster.storeEngine === '' ? [] : operating(cluster, nowMs)),
   ])
   if (cluster.findings.length > 0)
-    to.section('Needs attention:', (inner) => inner.table(FINDINGS, cluster.findings))
+    to.section('Needs attention:', (inner) => describeFindings(cluster.findings, inner))
   const { backups, failureTolerance } = cluster
   if (failureTolerance)
     to.section('Survives the loss of any one node:', (inner) =>
@@ -120,6 +110,13 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
   to.section('Counts:', (inner) =>
     inner.fields(counts.map(([name, value]) => [name, count(value)] as const)),
   )
+}
+
+function describeControllers(
+  controllers: readonly ControllerStatus[],
+  to: Description,
+  nowMs: number,
+): void {
   const columns: Column<ControllerStatus>[] = [
     { title: 'NAME', cell: ({ name }) => name },
     { title: 'PASSES', cell: ({ passes }) => count(passes), right: true },
@@ -131,5 +128,5 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
       tone: (text) => (text === '-' ? 'plain' : 'bad'),
     },
   ]
-  to.section('Controllers:', (inner) => inner.table(columns, cluster.controllers))
+  to.section('Controllers:', (inner) => inner.table(columns, controllers))
 }

@@ -41,7 +41,9 @@ export function poolKindName(kind: StoragePoolKind): string {
 /** A pool's phase as a word. */
 export function poolPhase(pool: StoragePool): string {
   if (lockOf(pool)) return 'Locked'
-  return enumLabel(storagePoolPhaseToJSON(pool.status?.phase ?? 0), 'STORAGE_POOL_PHASE_')
+
+  const phase = enumLabel(storagePoolPhaseToJSON(pool.status?.phase ?? 0), 'STORAGE_POOL_PHASE_')
+  return phase === 'Ready' && pool.status?.nodeOffline ? 'Offline' : phase
 }
 
 /** The display format of pools; unreported values are shown as unknown, not as 0. */

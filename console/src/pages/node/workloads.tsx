@@ -69,6 +69,11 @@ function Pool({ hasName, of: pool }: { readonly of: StoragePool; readonly hasNam
           <State tone="warn">{message}</State>
         </p>
       ))}
+      {status.nodeOffline && (
+        <p>
+          <State tone="warn">Offline; this is the node's last report</State>
+        </p>
+      )}
       {status.closed && (
         <p title={status.closed}>
           <State tone="hold">Closed to new volumes</State>

@@ -13,6 +13,8 @@ export interface FindingCase {
   readonly name?: string
   readonly since?: number | undefined
   readonly message?: string
+  /** The node whose being offline would explain it. */
+  readonly node?: string | undefined
 }
 
 /** Cases by the reason of their finding, in ID order. */

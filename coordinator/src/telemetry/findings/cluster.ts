@@ -14,10 +14,17 @@ export interface ControlPlaneStatus {
   /** When the cluster's authority ends. */
   readonly caExpiresAt: number
   /** Servers of the store, with what is wrong with them. */
-  readonly members: readonly { readonly endpoint: string; readonly problem: string }[]
+  readonly members: readonly {
+    readonly endpoint: string
+    readonly problem: string
+    readonly node?: string | undefined
+  }[]
   /** Set if the store's endpoints belong to more than one etcd cluster. */
   readonly separateClusters?: string | undefined
-  readonly missingCoordinators?: readonly { readonly address: string }[]
+  readonly missingCoordinators?: readonly {
+    readonly address: string
+    readonly node?: string | undefined
+  }[]
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
   /** Records that cannot be exchanged with their nodes. */
@@ -43,7 +50,6 @@ export function clusterFindings(
     now,
     separateClusters,
   } = around
-  const command = 'keelson cluster status'
   const days = Math.floor((caExpiresAt - now) / DAY_MS)
   const { createdAt = now, lastBackupAt } = state.cluster.get('info') ?? {}
   const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)
@@ -63,24 +69,31 @@ export function clusterFindings(
       many: '{} coordinators are down',
       command: 'keelson cluster coordinator list',
       effect: () => 'fewer standbys can take over if the leader fails',
-      cases: missingCoordinators.map(({ address }) => ({ subject: `coordinator/${address}` })),
+      cases: missingCoordinators.map(({ address, node }) => ({
+        subject: `coordinator/${address}`,
+        node,
+      })),
     },
     {
       reason: 'StoreMemberUnwell',
       urgency: 'Now',
       one: 'etcd member {} is unhealthy',
       many: '{} etcd members are unhealthy',
-      command,
+      command: 'keelson cluster coordinator list',
       cases: members
         .filter(({ problem }) => problem !== '')
-        .map(({ endpoint, problem }) => ({ subject: `store/${endpoint}`, message: problem })),
+        .map(({ endpoint, node, problem }) => ({
+          subject: `store/${endpoint}`,
+          message: problem,
+          node,
+        })),
     },
     {
       reason: 'ControllerFails',
       urgency: 'Soon',
       one: 'Controller {} is failing',
       many: '{} controllers are failing',
-      command,
+      command: 'keelson cluster status -o wide',
       cases: controllers
         .filter(({ lastError }) => lastError !== '')
         .map(({ lastError, name }) => ({ subject: `controller/${name}`, message: lastError })),

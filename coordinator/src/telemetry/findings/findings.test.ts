@@ -22,6 +22,26 @@ it('is silent while all is well', () => {
   expect(findingsOf(createPopulatedWorld().state, well)).toEqual([])
 })
 
+it('attributes a dead coordinator and etcd member to their offline node', () => {
+  const { state } = createPopulatedWorld()
+  const node = state.nodes.get('n1')!
+  const value = { ...node, status: { ...node.status, phase: 'Offline' as const } }
+  state.apply([{ kind: 'node', id: 'n1', value }], state.revision + 1)
+  const causes = (...nodes: string[]) =>
+    findingsOf(state, {
+      ...well,
+      missingCoordinators: [{ address: 'n1:7443', node: 'n1' }],
+      members: nodes.map((node) => ({ endpoint: `${node}:2379`, problem: 'unreachable', node })),
+    }).map(({ causedBy, reason }) => [reason, causedBy])
+
+  expect(causes('n1')).toEqual([
+    ['HostOffline', undefined],
+    ['CoordinatorDown', 'HostOffline'],
+    ['StoreMemberUnwell', 'HostOffline'],
+  ])
+  expect(causes('n1', 'n2')).toContainEqual(['StoreMemberUnwell', undefined])
+})
+
 it('tells of parts to look at, and of hosts that one switch cuts off', () => {
   const { state } = createPopulatedWorld()
   const fact = (section: string, facts: object) => ({

@@ -60,7 +60,14 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     invalidRecords(state),
     syncFinding(around.syncFaults ?? []),
   ]
-  return inOrder(troubles.filter(({ cases }) => cases.length > 0)).map(findingOf)
+  return inOrder(troubles.filter(({ cases }) => cases.length > 0)).map((group) => ({
+    ...findingOf(group),
+    ...(isOnOfflineNodes(state, group) && { causedBy: 'HostOffline' }),
+  }))
+}
+
+function isOnOfflineNodes({ nodes }: StateView, { cases }: FindingGroup): boolean {
+  return cases.every(({ node }) => node && nodes.get(node)?.status.phase === 'Offline')
 }
 
 function inOrder(troubles: readonly FindingGroup[]): readonly FindingGroup[] {

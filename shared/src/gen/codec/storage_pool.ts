@@ -51,6 +51,7 @@ export const storagePoolStatusCodec = to.record<pb.StoragePoolStatus, model.Stor
   availableBytes: to.optional(to.int64),
   recoveryKeyShownAt: to.optional(to.time),
   wearPercent: to.optional(to.number),
+  nodeOffline: to.optional(to.bool),
 })
 
 export const storagePoolCodec = to.record<pb.StoragePool, model.StoragePool>({

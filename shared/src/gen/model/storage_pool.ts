@@ -107,6 +107,8 @@ export interface StoragePoolStatus {
   readonly recoveryKeyShownAt?: number
   /** Used endurance of its most worn disk, in percent; absent if no disk has reported it. */
   readonly wearPercent?: number
+  /** Set while the pool's node is offline. The other fields then hold its last report. */
+  readonly nodeOffline?: boolean
 }
 
 /** A storage pool on one node. Names are unique per node; a volume can select all pools of one name. */

@@ -26,10 +26,12 @@ export const pools = defineResource({
     'status.replicaCount',
     'status.availableBytes',
     'status.closed',
+    'status.nodeOffline',
   ],
   present(pool, { state }) {
     const sums = state.nodeIndex.candidate(poolId(pool.spec.node, pool.meta.name))
     const closed = whyPoolClosed(pool)
+    const nodeOffline = state.nodes.get(pool.spec.node)?.status.phase === 'Offline'
     return {
       ...pool,
       status: {
@@ -38,6 +40,7 @@ export const pools = defineResource({
         replicaCount: sums?.replicaCount ?? 0,
         ...(sums && { availableBytes: Math.max(0, provisionableBytes(sums)) }),
         ...(closed !== undefined && { closed }),
+        ...(nodeOffline && { nodeOffline }),
       },
     }
   },

@@ -371,6 +371,11 @@ export interface Finding {
     | undefined;
   /** CLI command that shows details or fixes the problem. */
   command: string;
+  /**
+   * Reason of another finding in the list that explains this one, such as "HostOffline" for the
+   * coordinator of an offline node.
+   */
+  causedBy?: string | undefined;
 }
 
 /** One of the coordinators that share a store. */
@@ -1722,7 +1727,17 @@ export const ToleranceGap: MessageFns<ToleranceGap> = {
 };
 
 function createBaseFinding(): Finding {
-  return { reason: "", urgency: 0, summary: "", effect: "", subjects: [], count: 0, since: undefined, command: "" };
+  return {
+    reason: "",
+    urgency: 0,
+    summary: "",
+    effect: "",
+    subjects: [],
+    count: 0,
+    since: undefined,
+    command: "",
+    causedBy: undefined,
+  };
 }
 
 export const Finding: MessageFns<Finding> = {
@@ -1750,6 +1765,9 @@ export const Finding: MessageFns<Finding> = {
     }
     if (message.command !== "") {
       writer.uint32(66).string(message.command);
+    }
+    if (message.causedBy !== undefined) {
+      writer.uint32(74).string(message.causedBy);
     }
     return writer;
   },
@@ -1831,6 +1849,14 @@ export const Finding: MessageFns<Finding> = {
             message.command = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.causedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1853,6 +1879,11 @@ export const Finding: MessageFns<Finding> = {
       count: isSet(object.count) ? globalThis.Number(object.count) : 0,
       since: isSet(object.since) ? fromJsonTimestamp(object.since) : undefined,
       command: isSet(object.command) ? globalThis.String(object.command) : "",
+      causedBy: isSet(object.causedBy)
+        ? globalThis.String(object.causedBy)
+        : isSet(object.caused_by)
+        ? globalThis.String(object.caused_by)
+        : undefined,
     };
   },
 
@@ -1882,6 +1913,9 @@ export const Finding: MessageFns<Finding> = {
     if (message.command !== "") {
       obj.command = message.command;
     }
+    if (message.causedBy !== undefined) {
+      obj.causedBy = message.causedBy;
+    }
     return obj;
   },
 
@@ -1898,6 +1932,7 @@ export const Finding: MessageFns<Finding> = {
     message.count = object.count ?? 0;
     message.since = object.since ?? undefined;
     message.command = object.command ?? "";
+    message.causedBy = object.causedBy ?? undefined;
     return message;
   },
 };

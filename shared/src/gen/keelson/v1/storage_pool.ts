@@ -290,7 +290,11 @@ export interface StoragePoolStatus {
     | Date
     | undefined;
   /** Used endurance of its most worn disk, in percent; absent if no disk has reported it. */
-  wearPercent?: number | undefined;
+  wearPercent?:
+    | number
+    | undefined;
+  /** Set while the pool's node is offline. The other fields then hold its last report. */
+  nodeOffline?: boolean | undefined;
 }
 
 /** Free space of a pool at one time. */
@@ -999,6 +1003,7 @@ function createBaseStoragePoolStatus(): StoragePoolStatus {
     availableBytes: undefined,
     recoveryKeyShownAt: undefined,
     wearPercent: undefined,
+    nodeOffline: undefined,
   };
 }
 
@@ -1069,6 +1074,9 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     }
     if (message.wearPercent !== undefined) {
       writer.uint32(160).uint32(message.wearPercent);
+    }
+    if (message.nodeOffline !== undefined) {
+      writer.uint32(128).bool(message.nodeOffline);
     }
     return writer;
   },
@@ -1214,6 +1222,14 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
             message.wearPercent = reader.uint32();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.nodeOffline = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1290,6 +1306,11 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
         : isSet(object.wear_percent)
         ? globalThis.Number(object.wear_percent)
         : undefined,
+      nodeOffline: isSet(object.nodeOffline)
+        ? globalThis.Boolean(object.nodeOffline)
+        : isSet(object.node_offline)
+        ? globalThis.Boolean(object.node_offline)
+        : undefined,
     };
   },
 
@@ -1343,6 +1364,9 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     if (message.wearPercent !== undefined) {
       obj.wearPercent = Math.round(message.wearPercent);
     }
+    if (message.nodeOffline !== undefined) {
+      obj.nodeOffline = message.nodeOffline;
+    }
     return obj;
   },
 
@@ -1377,6 +1401,7 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
       : undefined;
     message.recoveryKeyShownAt = object.recoveryKeyShownAt ?? undefined;
     message.wearPercent = object.wearPercent ?? undefined;
+    message.nodeOffline = object.nodeOffline ?? undefined;
     return message;
   },
 };
