@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { startSshServer } from '../../shared/src/exec/ssh-fixture.ts'
+import { startSshServer } from '@keelson/shared/testing'
 
 /** The node. */
 export interface SimulatedProxmox extends AsyncDisposable {

@@ -61,7 +61,9 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['chromium', 'chromium', ['test/console']],
   ['promtool', 'prometheus', ['coordinator/src/telemetry/metrics', 'test/console/console']],
   ['ssh-keygen', 'openssh-client', ['cli/src/commands/cloud-init']],
-  ['sshd', 'openssh-server', ['shared/src/exec', 'test/e2e', 'test/lab']],
+  ['sshd', 'openssh-server', ['cli/src/servers', 'shared/src/exec', 'test/e2e', 'test/lab']],
+  ['sudo', 'sudo', ['cli/src/servers']],
+  ['ss', 'iproute2', ['cli/src/servers']],
 ]
 
 /** The first tier has pure tests in the same directories, and installs none of these. */

@@ -35,6 +35,8 @@ export interface Terminal {
   readonly signal: AbortSignal
   /** Prompts the user and returns the line entered; absent if not interactive. */
   readonly ask?: (question: string) => Promise<string>
+  /** The same without echo, for passwords. */
+  readonly askSecret?: (question: string) => Promise<string>
   /** Shows a text in the user's editor, and returns it as it was saved. */
   readonly edit: (text: string) => Promise<string>
   /** What is typed, key by key and Ctrl-C included, or comes from a pipe; until `signal` aborts. */
@@ -70,12 +72,20 @@ export function processTerminal(signal: AbortSignal): Terminal {
       return editText(process.env.EDITOR || process.env.VISUAL || 'vi', text)
     },
     keys: keysOf,
-    ...(process.stdin.isTTY && process.stderr.isTTY ? { ask: askOnTerminal } : {}),
+    ...(process.stdin.isTTY && process.stderr.isTTY
+      ? { ask: askOnTerminal, askSecret: (question: string) => askOnTerminal(question, true) }
+      : {}),
   }
 
-  async function askOnTerminal(question: string): Promise<string> {
+  async function askOnTerminal(question: string, isSecret = false): Promise<string> {
     const { createInterface } = await import('node:readline/promises')
-    const lines = createInterface({ input: process.stdin, output: process.stderr })
+    // A reader without an output edits the line, but does not echo it.
+    const lines = createInterface({
+      input: process.stdin,
+      output: isSecret ? undefined : process.stderr,
+      terminal: true,
+    })
+    if (isSecret) process.stderr.write(question)
     // In raw mode Ctrl-C is an ordinary key, which only the line reader receives.
     lines.once('SIGINT', () => process.kill(process.pid, 'SIGINT'))
     // Ctrl-D ends the input without a line: no answer.
@@ -84,6 +94,7 @@ export function processTerminal(signal: AbortSignal): Terminal {
       return await Promise.race([lines.question(question, { signal }), ended])
     } finally {
       lines.close()
+      if (isSecret) process.stderr.write('\n')
     }
   }
 }

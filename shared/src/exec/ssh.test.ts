@@ -1,14 +1,14 @@
 import { execFileSync } from 'node:child_process'
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { connectSsh, type RemoteHost, type SshOptions } from './ssh.ts'
-import { type SshServer, startSshServer } from './ssh-fixture.ts'
+import { type SshServer, startSshServer } from '../testing/index.ts'
+import { connectSsh, type RemoteHost, type SshOptions } from './index.ts'
 
 let server: SshServer
 let host: RemoteHost
 const options = (changes: Partial<SshOptions> = {}): SshOptions => ({
-  privateKeys: [server.privateKey],
-  isTrusted: async (fingerprint) => fingerprint === server.fingerprint,
+  identities: [{ path: server.keyFile, content: server.privateKey }],
+  isTrusted: async ({ fingerprint }) => fingerprint === server.fingerprint,
   connectTimeoutMs: 30_000,
   signal: new AbortController().signal,
   ...changes,
@@ -70,7 +70,7 @@ describe('a connection', () => {
       { encoding: 'utf8' },
     )
     await expect(
-      connectSsh(server.address, options({ privateKeys: [foreign] })),
+      connectSsh(server.address, options({ identities: [{ path: 'foreign', content: foreign }] })),
     ).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   })
 

@@ -1,12 +1,10 @@
-/**
- * Runs scripts on remote hosts over SSH. Only the CLI does so, so the SSH library is confined to
- * this file and loaded on first use.
- */
+/** Logs in to remote hosts over SSH. Only the CLI does so, so ssh2 is loaded on first use. */
 import { createHash } from 'node:crypto'
-import { createInterface } from 'node:readline'
-import { Readable } from 'node:stream'
-import type { AnyAuthMethod, Client, ClientChannel } from 'ssh2'
-import { KeelsonError } from '../errors/index.ts'
+import type { AnyAuthMethod, Client, ServerHostKeyAlgorithm } from 'ssh2'
+import { isCode, KeelsonError } from '../errors/index.ts'
+import { authMethods, type SshCredentials } from './ssh-auth.ts'
+import { type SshProxy, startProxy } from './ssh-proxy.ts'
+import { type RemoteHost, runScript, type SudoPassword } from './ssh-script.ts'
 
 /** A remote host's address and login user. */
 export interface SshAddress {
@@ -16,169 +14,217 @@ export interface SshAddress {
   readonly port: number
 }
 
+/** A server's public key. */
+export interface SshHostKey {
+  /** Such as "ssh-ed25519". */
+  readonly type: string
+  /** "SHA256:…". */
+  readonly fingerprint: string
+}
+
 /** How to connect. */
-export interface SshOptions {
-  /** Texts of private keys without a passphrase, tried in this order after those of the agent. */
-  readonly privateKeys: readonly string[]
-  /** Socket of the user's ssh-agent. */
-  readonly agentSocket?: string | undefined
-  /** Whether to trust the host, given its key's fingerprint "SHA256:…". */
-  isTrusted(fingerprint: string): Promise<boolean>
+export interface SshOptions extends SshCredentials {
+  readonly proxy?: SshProxy | undefined
+  /** The key types to ask for first. */
+  readonly hostKeyTypes?: readonly string[]
+  /** No credential is used before this has returned true. */
+  isTrusted(key: SshHostKey): Promise<boolean>
   readonly connectTimeoutMs: number
   readonly signal: AbortSignal
 }
 
-/** One run of a script. */
-export interface RemoteRun {
-  /** What the script reads: the only way for a secret. */
-  readonly input?: string | Readable
-  /** Gets each line of stdout when it comes, instead of all of it at the end. */
-  readonly onLine?: (line: string) => void
-  /** The same for binary output. */
-  readonly onData?: (data: Buffer) => void
-  /** Ends the run; it then rejects with the signal's reason. */
-  readonly signal?: AbortSignal
+/** An open connection. */
+export interface SshConnection extends RemoteHost {
+  /** The server's own end of the connection, which differs from the dialed one behind NAT. */
+  readonly serverAddress: string
 }
 
-/** A remote host that runs scripts as root. */
-export interface RemoteHost {
-  /**
-   * Runs a POSIX shell script and resolves to its stdout. Every user on the host can read the
-   * script. Raises UNKNOWN with the end of its stderr if it fails, UNAVAILABLE if the connection
-   * ends.
-   */
-  run(script: string, run?: RemoteRun): Promise<string>
-  close(): void
-}
-
-/** Connections that say nothing for three of these are dead. */
+/** A connection that is silent for three of these is dead. */
 const KEEPALIVE_MS = 10_000
 
+const HOST_KEY_ALGORITHMS: readonly ServerHostKeyAlgorithm[] = [
+  'ssh-ed25519',
+  'ecdsa-sha2-nistp256',
+  'ecdsa-sha2-nistp384',
+  'ecdsa-sha2-nistp521',
+  'rsa-sha2-512',
+  'rsa-sha2-256',
+  'ssh-rsa',
+]
+
 /**
- * Connects. Raises UNAVAILABLE if the host is unreachable, PERMISSION_DENIED if no key is accepted,
- * FAILED_PRECONDITION if the host is not trusted.
+ * Logs in and becomes root. Raises UNAVAILABLE if the host is unreachable, FAILED_PRECONDITION if
+ * it is not trusted, and PERMISSION_DENIED if the login or sudo is refused.
  */
-export async function connectSsh(address: SshAddress, options: SshOptions): Promise<RemoteHost> {
-  const { user: username, host, port } = address
-  const { agentSocket, connectTimeoutMs, privateKeys, signal } = options
+export async function connectSsh(address: SshAddress, options: SshOptions): Promise<SshConnection> {
+  const { signal } = options
   const { default: ssh2 } = await import('ssh2')
+  signal.throwIfAborted()
+
   const client = new ssh2.Client()
-  let distrusted: string | undefined
-  const methods: AnyAuthMethod[] = [
-    ...(agentSocket ? [{ type: 'agent' as const, username, agent: agentSocket }] : []),
-    ...privateKeys.map((key) => ({ type: 'publickey' as const, username, key })),
-  ]
   const onAbort = () => client.destroy()
   signal.addEventListener('abort', onAbort, { once: true })
-  const ended = new Promise<void>((resolve) => client.once('close', () => resolve()))
+  client.once('close', () => signal.removeEventListener('abort', onAbort))
+
   try {
-    await new Promise<void>((resolve, reject) => {
-      client.once('ready', resolve).on('error', reject)
-      client.once('close', () => reject(new Error('the connection was closed')))
-      client.connect({
-        host,
-        port,
-        username,
-        keepaliveInterval: KEEPALIVE_MS,
-        // A person may be asked about the key meanwhile; the socket has its own, shorter limit.
-        readyTimeout: 10 * connectTimeoutMs,
-        timeout: connectTimeoutMs,
-        authHandler: methods,
-        hostVerifier(key: Buffer, verify: (isRight: boolean) => void) {
-          const fingerprint = `SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`
-          options.isTrusted(fingerprint).then(
-            (isTrusted) => {
-              if (!isTrusted) distrusted = fingerprint
-              verify(isTrusted)
-            },
-            (error) => {
-              reject(error)
-              verify(false)
-            },
-          )
-        },
-      })
-    })
+    await logIn(client, address, options)
+    const [, , serverAddress = ''] = (await runScript(client, 'echo $SSH_CONNECTION', {})).split(
+      ' ',
+    )
+    const sudoPassword =
+      address.user === 'root' ? undefined : await testSudo(client, address, options)
+
+    return {
+      serverAddress,
+      run: (script, run = {}) => runScript(client, script, run, sudoPassword),
+      close: () => void client.end(),
+    }
   } catch (error) {
     client.destroy()
-    signal.removeEventListener('abort', onAbort)
     signal.throwIfAborted()
-    throw failure(address, error, distrusted)
-  }
-  void ended.then(() => signal.removeEventListener('abort', onAbort))
-  const root = username === 'root' ? 'sh -c' : 'sudo -n sh -c'
-  return {
-    run: (script, run = {}) => runScript(client, `${root} ${quoteShellWord(script)}`, run),
-    close: () => void client.end(),
+    throw error
   }
 }
 
-async function runScript(client: Client, command: string, run: RemoteRun): Promise<string> {
-  const { input = '', onData, onLine, signal } = run
-  signal?.throwIfAborted()
-  let given: number | undefined
-  const channel = await new Promise<ClientChannel>((resolve, reject) =>
-    client.exec(command, (error, opened) => {
-      if (error) return reject(error)
-      // A quick script's exit code can arrive in the same packet, before the promise continues.
-      opened.on('exit', (exitCode: number | null) => {
-        given = exitCode ?? 128
-      })
-      resolve(opened)
-    }),
-  ).catch((error) => Promise.reject(unavailable('the connection ended', error)))
-  let [output, errors] = ['', '']
-  channel.stderr.setEncoding('utf8').on('data', (text: string) => {
-    errors = (errors + text).slice(-2_000)
+/** Describes a public key in the wire format. */
+export function parseHostKey(key: Buffer): SshHostKey {
+  const digest = createHash('sha256').update(key).digest('base64').replace(/=+$/, '')
+  const type = key.length < 4 ? '' : key.toString('latin1', 4, 4 + key.readUInt32BE(0))
+  return { type, fingerprint: `SHA256:${digest}` }
+}
+
+async function logIn(client: Client, address: SshAddress, options: SshOptions): Promise<void> {
+  const { host, port, user: username } = address
+  const { connectTimeoutMs, hostKeyTypes = [] } = options
+  const { default: ssh2 } = await import('ssh2')
+  const { promise, reject, resolve } = Promise.withResolvers<void>()
+  const where = `${host} port ${port}${options.proxy ? ` through ${options.proxy.name}` : ''}`
+  const proxy = options.proxy && startProxy(options.proxy)
+
+  const notes: string[] = []
+  let accepted: readonly string[] | null = null
+  const methods = authMethods({
+    ...options,
+    ssh2,
+    username,
+    account: accountOf(address),
+    isAccepted: (method) => accepted?.includes(method) ?? true,
+    note: (text) => notes.push(text),
   })
-  if (onData) channel.on('data', onData)
-  else if (onLine) createInterface({ input: channel.setEncoding('utf8') }).on('line', onLine)
-  else
-    channel.setEncoding('utf8').on('data', (text: string) => {
-      output += text
+
+  // From the host key on, the user may have to answer questions. A proxy can ask its own before.
+  const timer = setTimeout(
+    () => reject(new Error('it does not answer')),
+    proxy && options.askSecret ? 10 * connectTimeoutMs : connectTimeoutMs,
+  )
+
+  async function verifyHost(key: SshHostKey): Promise<void> {
+    clearTimeout(timer)
+    if (await options.isTrusted(key)) return
+    throw new KeelsonError('FAILED_PRECONDITION', `the SSH host key of ${where} is not trusted`, {
+      details: [`its fingerprint is ${key.fingerprint}`],
     })
-  const source = typeof input === 'string' ? Readable.from([Buffer.from(input)]) : input
-  source.pipe(channel)
-  const code = await new Promise<number | undefined>((resolve, reject) => {
-    // A script that ended early does not read the rest; its exit code tells why.
-    channel.on('error', () => undefined).on('close', () => resolve(given))
-    source.on('error', reject)
-    signal?.addEventListener('abort', () => {
-      // What the script runs ends with its next output.
-      channel.close()
-      reject(signal.reason)
+  }
+
+  client.once('ready', resolve)
+  client.once('close', () => reject(new Error('the connection was closed')))
+  // After a key has failed to sign, ssh2 continues with the next one.
+  client.on('error', (error) => error.level === 'agent' || reject(error))
+
+  client.connect({
+    host,
+    port,
+    username,
+    ...(proxy && { sock: proxy.stream }),
+    keepaliveInterval: KEEPALIVE_MS,
+    readyTimeout: 10 * connectTimeoutMs,
+    algorithms: { serverHostKey: hostKeyAlgorithms(hostKeyTypes) },
+    hostVerifier(key: Buffer, verify: (isTrusted: boolean) => void) {
+      verifyHost(parseHostKey(key)).then(() => verify(true), reject)
+    },
+    authHandler(methodsLeft, _isPartial, next: (method: AnyAuthMethod) => void) {
+      accepted = methodsLeft
+      methods
+        .next()
+        .then(({ done, value }) => (done ? reject(rejection(where, username, notes)) : next(value)))
+        .catch(reject)
+    },
+  })
+  client.setNoDelay(true)
+
+  try {
+    await promise
+  } catch (cause) {
+    if (cause instanceof KeelsonError) throw cause
+    if (String(cause).includes('Too many authentication failures')) {
+      throw rejection(where, username, [
+        ...notes,
+        'it allows no further attempts; set IdentityFile and IdentitiesOnly in ~/.ssh/config',
+      ])
+    }
+    throw new KeelsonError('UNAVAILABLE', `no ssh connection to ${where}`, {
+      cause,
+      details: proxy?.errors() ?? [],
     })
-  }).finally(() => source.destroy())
-  if (code === 0) return output
-  const details = errors.split('\n').filter((line) => line.trim() !== '')
-  if (code === undefined) throw unavailable('the connection ended while a script ran')
-  throw new KeelsonError('UNKNOWN', `a remote command exited with ${code}`, { details })
+  } finally {
+    clearTimeout(timer)
+  }
 }
 
-function failure(address: SshAddress, error: unknown, distrusted?: string): KeelsonError {
-  if (error instanceof KeelsonError) return error
-  const { user, host, port } = address
-  const where = `${host} port ${port}`
-  if (distrusted)
-    return new KeelsonError('FAILED_PRECONDITION', `the SSH host key of ${where} is not trusted`, {
-      details: [`its fingerprint is ${distrusted}`],
+function accountOf({ host, port, user }: SshAddress): string {
+  return port === 22 ? `${user}@${host}` : `${user}@${host} port ${port}`
+}
+
+function hostKeyAlgorithms(preferredTypes: readonly string[]): ServerHostKeyAlgorithm[] {
+  const preferred = HOST_KEY_ALGORITHMS.filter((name) =>
+    preferredTypes.includes(name.replace(/^rsa-.*/, 'ssh-rsa')),
+  )
+  return [...new Set([...preferred, ...HOST_KEY_ALGORITHMS])]
+}
+
+function rejection(where: string, user: string, notes: readonly string[]): KeelsonError {
+  return new KeelsonError('PERMISSION_DENIED', `cannot log in to ${where} as ${user}`, {
+    details: [
+      ...notes,
+      'no usable key was accepted; check the user, or pass --identity-file (SSH certificates and FIDO keys are not supported)',
+    ],
+  })
+}
+
+/** Settles the password now, so that no later step has to ask. */
+async function testSudo(
+  client: Client,
+  address: SshAddress,
+  { askSecret }: SshOptions,
+): Promise<SudoPassword> {
+  const account = accountOf(address)
+  let password: string | undefined
+  let wasPrompted = false
+
+  try {
+    await runScript(client, 'true', {}, async (attempt) => {
+      wasPrompted = true
+      const request = {
+        question: `sudo password for ${account}: `,
+        id: `sudo ${address.user}`,
+        isRetry: attempt > 0,
+      }
+      password = (await askSecret?.(request)) || undefined
+      return password
     })
-  if ((error as { level?: string }).level === 'client-authentication')
-    return new KeelsonError(
-      'PERMISSION_DENIED',
-      `${where} rejected all SSH keys for user ${user}`,
-      {
-        details: ['give one with --identity-file, or load it into ssh-agent'],
-      },
-    )
-  return unavailable(`no ssh connection to ${where}`, error)
-}
+  } catch (error) {
+    if (!isCode(error, 'PERMISSION_DENIED')) throw error
 
-function unavailable(message: string, cause?: unknown): KeelsonError {
-  return new KeelsonError('UNAVAILABLE', message, { cause })
-}
+    const details =
+      wasPrompted && !askSecret
+        ? ['sudo needs a password; use a terminal, set NOPASSWD in sudoers, or log in as root']
+        : [
+            ...KeelsonError.from(error).details,
+            'the user needs sudo for all commands; or log in as root',
+          ]
+    throw new KeelsonError('PERMISSION_DENIED', `${account} cannot become root`, { details })
+  }
 
-/** A text as one word of the shell. */
-export function quoteShellWord(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`
+  // Repeating a password that has stopped working could lock the account.
+  return async (attempt) => (attempt === 0 ? password : undefined)
 }

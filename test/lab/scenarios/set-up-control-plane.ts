@@ -23,10 +23,11 @@ const session = {
 
 async function connect(text: string): Promise<ControlPlaneServer> {
   const [name = '', address = '', witness] = text.split('=')
-  const privateKeys = [await readFile('.ssh/id_ed25519', 'utf8')]
+  const path = '.ssh/id_ed25519'
+  const identities = [{ path, content: await readFile(path, 'utf8') }]
   const host = await connectSsh(
     { user: 'root', host: address, port: 22 },
-    { privateKeys, isTrusted: async () => true, connectTimeoutMs: 20_000, signal },
+    { identities, isTrusted: async () => true, connectTimeoutMs: 20_000, signal },
   )
   await lockServer(host, name)
   return { name, address, host, role: witness ? 'witness' : 'coordinator' }

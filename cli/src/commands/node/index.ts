@@ -1,13 +1,12 @@
 /** `keelson node`: inspect, label, taint, cordon, drain, reboot, enroll and delete nodes. */
 
 import { defineNoun, metricsVerb } from '../../noun/index.ts'
-import { add } from '../setup/index.ts'
+import { add, enroll } from '../setup/index.ts'
 import { canReboot } from './can-reboot.ts'
 import { confirmOff } from './confirm-off.ts'
 import { cordon, uncordon } from './cordon.ts'
 import { nodeDefinition } from './definition.ts'
 import { drain, restore } from './drain.ts'
-import { enroll } from './enroll.ts'
 import { exportHardware } from './export.ts'
 import { hardware } from './hardware.ts'
 import { outliers } from './outliers.ts'

@@ -1,19 +1,18 @@
 /** Resolves which nodes a command acts on, and their SSH addresses. */
 import { ListNodesRequest, type Node, NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { SshAddress } from '@keelson/shared/exec'
 import { isTalos, RACK_LABEL } from '@keelson/shared/model'
 import { listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
-import { parseSshAddress, readKnownHosts } from '../../servers/index.ts'
+import { parseSshAddress, readKnownHosts, type SshTarget } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 
 /**
- * A node's SSH address: the one used to enroll it from here, or else root at the address known to
+ * A node's SSH address: the one used to enroll it from here, or else the address known to
  * the coordinator. Throws NOT_FOUND if neither exists.
  */
-export async function addressOfNode(session: Session, name: string): Promise<SshAddress> {
+export async function addressOfNode(session: Session, name: string): Promise<SshTarget> {
   const known = (await readKnownHosts(session.terminal)).find(({ node }) => node === name)
   if (known) return parseSshAddress(known.ssh)
   const node = await findNode(await session.client(), name)
@@ -22,7 +21,7 @@ export async function addressOfNode(session: Session, name: string): Promise<Ssh
       details: ['upgrade or remove its agent through Kubernetes'],
     })
   const address = node?.status?.address
-  if (address) return { user: 'root', host: address, port: 22 }
+  if (address) return { host: address }
   throw new KeelsonError('NOT_FOUND', `no SSH address is known for node "${name}"`, {
     details: ['run keelson node enroll ssh://… to record it'],
   })

@@ -1,7 +1,6 @@
 /** `keelson node upgrade`: upgrade node agents one at a time (rolling upgrade). */
 import { ClusterServiceService, type Node, NodePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { SshAddress } from '@keelson/shared/exec'
 import { listView } from '../../resource/index.ts'
 import {
   AGENT_DIRECTORY,
@@ -15,6 +14,7 @@ import {
   type PackedAgent,
   repairNode,
   type SshLoginValues,
+  type SshTarget,
   type SurveyedAgent,
   sshLoginFlags,
   surveyHost,
@@ -99,7 +99,7 @@ export async function upgradeAgent(
   session: Session,
   name: string,
   agent: PackedAgent,
-  flags: SshLoginValues & { readonly dryRun: boolean; readonly address?: SshAddress },
+  flags: SshLoginValues & { readonly dryRun: boolean; readonly address?: SshTarget },
 ): Promise<Node | undefined> {
   const { progress } = session
   const client = await session.client()

@@ -14,11 +14,14 @@ import { type Client, listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { cidrContains } from '../../resource/index.ts'
 import {
+  AGENT_MACHINE,
   agentFlag,
+  askForDisks,
   checkAddresses,
   checkConnectivity,
   checkDiskAnswers,
   checkDistinct,
+  checkPoolDirectories,
   checkServer,
   checkSuitable,
   checkUplinkInterface,
@@ -27,6 +30,7 @@ import {
   createReport,
   type DrbdSource,
   findAgent,
+  loginFlags,
   NAT_BRIDGE,
   onEachServer,
   openServers,
@@ -38,6 +42,7 @@ import {
   type Report,
   recordNode,
   refuseFailures,
+  requireLinuxWorkstation,
   type Server,
   type ServerAnswers,
   type SetupPlan,
@@ -54,8 +59,9 @@ import {
   toggle,
 } from '../../verb/index.ts'
 import { createLogins } from '../cluster/lifecycle/index.ts'
-import { AGENT_MACHINE, presenceOf } from '../node/enroll.ts'
+import { addAgentOnly, agentOnlyFlags } from './agent-only.ts'
 import { withRetries } from './api-session.ts'
+import { presenceOf } from './enrollment.ts'
 import { type ExistingNodes, extendNatRules, openExistingNodes } from './existing-nodes.ts'
 import { connectBridge, connectNat, prepareNat, subnetsOf } from './networks.ts'
 import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
@@ -79,13 +85,18 @@ interface AddAnswers extends ServerAnswers {
   readonly uplink: string | undefined
 }
 
+const FULL_SETUP_FLAGS = ['uplink', ...Object.keys(serverFlags)].filter(
+  (name) => name !== 'label' && !(name in loginFlags),
+)
+
 /** `node add`. */
 export const add = defineVerb({
   name: 'add',
   summary: 'set up Debian servers as nodes over SSH, with packages, DRBD, a pool and the uplink',
   description:
     'Runs the checks and node steps of cluster init, and asks before it changes anything. ' +
-    'Repeat the command to resume it. To install only the agent, use node enroll.',
+    'Repeat the command to resume it. --profile, --install-packages and --coordinator need ' +
+    '--agent-only.',
   args: { servers: restArguments('SSH addresses, such as ssh://root@10.0.0.4') },
   flags: {
     name: text('name', "node name, for a single server (default: the server's hostname)"),
@@ -95,6 +106,8 @@ export const add = defineVerb({
       'interface of a bridged uplink (default: as on the other nodes)',
     ),
     ...serverFlags,
+    agentOnly: toggle('install only the agent on one server, like node enroll'),
+    ...agentOnlyFlags,
     agent: agentFlag,
     yes: toggle('apply the plan without asking'),
     ...mutationFlags,
@@ -105,7 +118,20 @@ export const add = defineVerb({
     'node add ssh://n2 --reinstalled --dry-run',
   ],
   async run({ args, flags, session }) {
+    if (!flags.agent) requireLinuxWorkstation()
     const urls = checkAddresses(args.servers)
+
+    if (flags.agentOnly) {
+      refuseFlags(flags, FULL_SETUP_FLAGS, 'does not apply with --agent-only')
+      if (urls.length > 1) throw usageError('--agent-only needs a single server')
+      return addAgentOnly(session, urls[0]!, {
+        ...flags,
+        hostKey: undefined,
+        trustedKeys: flags.hostKey,
+      })
+    }
+
+    refuseFlags(flags, Object.keys(agentOnlyFlags), 'needs --agent-only')
     const name = flags.name && checkName('node', flags.name)
     if (name && urls.length > 1) throw usageError('--name needs a single server')
     if (flags.reinstalled && (flags.disks.length > 0 || flags.poolDirectory))
@@ -123,11 +149,15 @@ export const add = defineVerb({
     const servers = opened.map((one) => asCandidate(one, name, cluster))
     let answers: AddAnswers = flags
     if (cluster.drbdVersion.startsWith('8.')) answers = { ...answers, drbd: answers.drbd ?? '8.4' }
+    if (!flags.yes && !flags.reinstalled && !report.hasFailures()) {
+      answers = await askForDisks(session, servers, answers)
+    }
 
     const agent = await findAgent(session, flags.agent)
     const planned = planAddition(servers, cluster, answers, agent, report)
     using logins = createLogins(session, { ...flags, ssh: [] })
     const existing = await openExistingNodes(session, logins, cluster, planned)
+    await checkPoolDirectories(planned, report)
     await checkConnectivity(planned, report, existing)
 
     const { drbd } = await chooseDrbd(session, planned, answers, report, !flags.yes)
@@ -156,6 +186,16 @@ export const add = defineVerb({
     })
   },
 })
+
+/** A flag of the other mode would otherwise be ignored silently. */
+function refuseFlags(
+  flags: Readonly<Record<string, unknown>>,
+  names: readonly string[],
+  reason: string,
+): void {
+  const given = names.find((name) => [flags[name]].flat().some(Boolean))
+  if (given) throw usageError(`--${given.replace(/[A-Z]/g, '-$&').toLowerCase()} ${reason}`)
+}
 
 function warnOfLostMember(
   { progress }: Session,

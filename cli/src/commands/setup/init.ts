@@ -1,12 +1,15 @@
 /** `keelson cluster init`: check Debian servers, confirm a plan and build a cluster from them. */
 import { usageError } from '../../errors/index.ts'
 import {
+  AGENT_MACHINE,
   type Answers,
   agentFlag,
+  askForDisks,
   askForUplink,
   checkAddresses,
   checkConnectivity,
   checkControlPlane,
+  checkPoolDirectories,
   checkSuitable,
   chooseDrbd,
   clusterFlags,
@@ -23,11 +26,11 @@ import {
   type Report,
   refuseFailures,
   releaseFlag,
+  requireLinuxWorkstation,
   type Server,
   withAnswersFile,
 } from '../../servers/index.ts'
 import { defineVerb, mutationFlags, optionalArguments, text, toggle } from '../../verb/index.ts'
-import { AGENT_MACHINE } from '../node/enroll.ts'
 import { programVersion } from '../version/index.ts'
 import { findPublicKeys } from './defaults.ts'
 import { buildCluster, changesControlPlane, controlPlaneOf, openCluster } from './init-steps.ts'
@@ -62,6 +65,8 @@ export const init = defineVerb({
     'cluster init -f cluster.yaml --yes',
   ],
   async run({ args, flags, session }) {
+    if (!flags.agent || !flags.release) requireLinuxWorkstation()
+
     let answers: Answers = { ...flags, servers: args.servers }
     if (flags.file) answers = await withAnswersFile(answers, flags.file, session.terminal)
     const { witness } = answers
@@ -74,7 +79,11 @@ export const init = defineVerb({
     const report = createReport()
     const servers = await openServers(session, urls, { login: answers, report, cleanup })
     if (servers.length === 0) refuseFailures(report.problems)
-    if (!flags.yes) answers = await askForUplink(session, servers, answers)
+    if (!flags.yes) {
+      const storage = servers.filter(({ ssh }) => ssh !== answers.witness)
+      if (!report.hasFailures()) answers = await askForDisks(session, storage, answers)
+      answers = await askForUplink(session, servers, answers)
+    }
 
     const agent = await findAgent(session, flags.agent)
     const draft = planInit(servers, answers, report)
@@ -127,5 +136,6 @@ async function checkPlan(
     for (const check of await checkControlPlane(controlPlaneOf(plan))) report.add(check)
   }
   if (plan.previous && changesControlPlane(plan)) await checkVersions(plan, report)
+  await checkPoolDirectories(plan.servers, report)
   await checkConnectivity(plan.servers, report)
 }

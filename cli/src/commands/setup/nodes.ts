@@ -7,6 +7,7 @@ import {
 } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import {
+  AGENT_MACHINE,
   type DrbdChoice,
   deliverAgent,
   EMULATION_LABEL,
@@ -22,10 +23,10 @@ import {
 } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { findNode } from '../node/agent-health.ts'
-import { AGENT_MACHINE, presenceOf, runEnrollment } from '../node/enroll.ts'
 import { poolKindValue } from '../pool/kind.ts'
 import { waitForPool } from '../pool/wait.ts'
 import { untilResolved } from './api-session.ts'
+import { presenceOf, runEnrollment } from './enrollment.ts'
 
 /** The name of the pools, storage class, network and router that a setup creates. */
 export const DEFAULT_NAME = 'default'

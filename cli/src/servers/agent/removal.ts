@@ -33,9 +33,9 @@ export async function removeAgent(host: RemoteHost): Promise<void> {
     systemctl disable -q --now keelson-agent 2>/dev/null
     systemctl stop keelson-watchdog 2>/dev/null
     rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_DROP_IN_DIRECTORY} /run/keelson/volumes /etc/drbd.d/keelson.res
-    rm -f ${UNIT_FILE} ${SLICE_DROP_IN} ${SETTINGS_FILE} ${TOKEN_FILE} /run/keelson/watchdog.json
+    rm -f ${UNIT_FILE} ${SLICE_DROP_IN} ${SETTINGS_FILE} ${TOKEN_FILE} /run/keelson/machines/watchdog.json
     rm -f /etc/udev/rules.d/59-keelson.rules /run/udev/rules.d/59-keelson.rules
-    rmdir --ignore-fail-on-non-empty /run/keelson /etc/keelson ${dirname(SLICE_DROP_IN)} 2>/dev/null
+    rmdir --ignore-fail-on-non-empty /run/keelson/machines /run/keelson /etc/keelson ${dirname(SLICE_DROP_IN)} 2>/dev/null
     # What LVM wrote down of groups whose disks are gone.
     grep -ls '"keelson"' /etc/lvm/backup/* | xargs -r rm -f
     systemctl daemon-reload`)

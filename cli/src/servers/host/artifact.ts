@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import type { Session } from '../../verb/index.ts'
+import { requireLinuxWorkstation } from './workstation.ts'
 
 /** A local file to upload. */
 export interface Artifact {
@@ -41,6 +42,7 @@ export async function findArtifact(
 }
 
 async function pack({ progress, terminal }: Session, { program, script }: Packer): Promise<string> {
+  requireLinuxWorkstation()
   progress.show(`packing the ${program}`)
   const { stdout } = await createLocalRunner().run({
     file: fileURLToPath(script),

@@ -1,12 +1,10 @@
-/** Connects to all servers of a setup, locks and surveys them, and reports every failure. */
-import { lookup } from 'node:dns/promises'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import { connectSsh, type RemoteHost, type SshAddress } from '@keelson/shared/exec'
+import type { RemoteHost } from '@keelson/shared/exec'
 import { checkName, nodeNameOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { lockServer, type Report } from '../host/index.ts'
-import { connectHost, parseSshAddress, readKnownHosts, sshUrl } from '../ssh/index.ts'
+import { connectHost, isSameServer, type Login, parseSshAddress, sshUrl } from '../ssh/index.ts'
 import { surveyHost } from '../survey/index.ts'
 import type { LoginAnswers } from './answers.ts'
 import { agrees } from './questions.ts'
@@ -28,14 +26,15 @@ export interface OpenOptions {
 }
 
 const MOST_SERVERS = 64
-const SCAN_TIMEOUT_MS = 20_000
 
 /** Normalizes SSH addresses. Raises INVALID_ARGUMENT for none, too many or a repeated one. */
 export function checkAddresses(addresses: readonly string[]): string[] {
   if (addresses.length === 0 || addresses.length > MOST_SERVERS)
     throw usageError(`name 1 to ${MOST_SERVERS} servers, such as ssh://root@10.0.0.1`)
   const urls = addresses.map((address) => sshUrl(parseSshAddress(address)))
-  const repeated = urls.find((url, index) => urls.indexOf(url) < index)
+  const repeated = urls.find((url, index) =>
+    urls.slice(0, index).some((other) => isSameServer(url, other)),
+  )
   if (repeated) throw usageError(`${repeated} is listed twice`)
   return urls
 }
@@ -47,93 +46,70 @@ export async function openServers(
   options: OpenOptions,
 ): Promise<Server[]> {
   const { cleanup, coordinators = [], login, report } = options
-  const reported =
-    (url: string) =>
-    (error: unknown): undefined => {
+  const surveys = new Map<string, Promise<Server | undefined>>()
+  const newKeys = new Map<string, string>()
+
+  function fail(url: string, error: unknown): undefined {
+    report.fail(url, [errorChain(error), ...KeelsonError.from(error).details].join('; '))
+  }
+
+  async function open(url: string, confirmedKey?: string): Promise<void> {
+    session.progress.show(`connecting to ${url}`)
+
+    try {
+      const host = await connectHost(session, parseSshAddress(url), {
+        identityFile: login.identityFile,
+        hostKey: confirmedKey,
+        trustedKeys: login.hostKey,
+        async confirmNewKey(key) {
+          newKeys.set(url, key)
+          return false
+        },
+      })
+      cleanup.defer(() => host.close())
+      surveys.set(
+        url,
+        surveyServer(session, url, host, coordinators).catch((error) => fail(url, error)),
+      )
+    } catch (error) {
+      const awaitsConfirmation = newKeys.has(url) && !confirmedKey
+      if (!awaitsConfirmation) fail(url, error)
+    }
+  }
+
+  // One login at a time, because each may ask for a password and rewrite the file of known hosts.
+  for (const url of urls) await open(url)
+
+  const isConfirmed = login.hostKey.length === 0 && (await confirmKeys(session, newKeys))
+  for (const [url, key] of newKeys) {
+    if (isConfirmed) await open(url, key)
+    else
       report.fail(
         url,
-        [errorChain(error), ...(error instanceof KeelsonError ? error.details : [])].join('; '),
+        `its SSH host key is unknown; verify it on the server, then pass --host-key ${key}`,
       )
-    }
-  session.progress.show('connecting')
-  const keys = await Promise.all(
-    urls.map((url) =>
-      scanHostKey(parseSshAddress(url), session.terminal.signal).catch(reported(url)),
-    ),
-  )
-  const shown = urls.flatMap((url, index) => (keys[index] ? [{ url, key: keys[index] }] : []))
-  const surveys: Promise<Server | undefined>[] = []
-  // One login at a time, because each may rewrite the file of known hosts.
-  for (const { key, url } of await trustedOf(session, shown, options)) {
-    session.progress.show('checking the servers')
-    const host = await connectHost(session, parseSshAddress(url), { ...login, hostKey: key }).catch(
-      reported(url),
-    )
-    if (!host) continue
-    cleanup.defer(() => host.close())
-    surveys.push(surveyServer(session, url, host, coordinators).catch(reported(url)))
   }
-  const servers = await Promise.all(surveys)
+
+  session.progress.show('checking the servers')
+  const servers = await Promise.all(urls.map((url) => surveys.get(url)))
   session.terminal.signal.throwIfAborted()
   session.progress.clear()
   return servers.filter((server) => server !== undefined)
 }
 
-/** Raises UNAVAILABLE unless the server accepts a new SSH connection. */
-export async function probeSsh({ terminal }: Session, url: string): Promise<void> {
-  await scanHostKey(parseSshAddress(url), terminal.signal)
-}
+/** Asks one question for the new keys of all servers. */
+async function confirmKeys(session: Session, keys: ReadonlyMap<string, string>): Promise<boolean> {
+  if (keys.size === 0 || !session.terminal.ask) return false
 
-/** Reads a host key's fingerprint without logging in. */
-export async function scanHostKey(address: SshAddress, signal: AbortSignal): Promise<string> {
-  let shown = ''
-  await connectSsh(address, {
-    privateKeys: [],
-    connectTimeoutMs: SCAN_TIMEOUT_MS,
-    signal,
-    async isTrusted(fingerprint) {
-      shown = fingerprint
-      return false
-    },
-  }).catch((error: unknown) => {
-    if (shown === '') throw error
-  })
-  return shown
-}
-
-interface HostKey {
-  readonly url: string
-  readonly key: string
-}
-
-/** New keys are confirmed with one question. A changed key needs --host-key. */
-async function trustedOf(
-  session: Session,
-  shown: readonly HostKey[],
-  { login, report }: OpenOptions,
-): Promise<HostKey[]> {
-  const known = new Map((await readKnownHosts(session.terminal)).map(({ key, ssh }) => [ssh, key]))
-  let untrusted = shown.filter(
-    ({ key, url }) => known.get(url) !== key && !login.hostKey.includes(key),
-  )
-  const unknown = untrusted.filter(({ url }) => !known.has(url))
-  if (unknown.length > 0 && session.terminal.ask && login.hostKey.length === 0) {
-    for (const { key, url } of unknown) session.progress.note(`${url} has the host key ${key}`)
-    if (await agrees(session, 'Trust these host keys?'))
-      untrusted = untrusted.filter((one) => !unknown.includes(one))
-  }
-  for (const { key, url } of untrusted)
-    report.fail(
-      url,
-      `its SSH host key ${known.has(url) ? 'has CHANGED' : 'is unknown'}; verify it on the server, then pass --host-key ${key}`,
-    )
-  return shown.filter((one) => !untrusted.includes(one))
+  session.progress.clear()
+  for (const [url, key] of keys) session.terminal.stderr.write(`${url} has the host key ${key}\n`)
+  return agrees(session, 'Trust these host keys?')
 }
 
 async function surveyServer(
   { terminal }: Session,
   ssh: string,
-  host: RemoteHost,
+  host: Login,
   coordinators: readonly string[],
 ): Promise<Server> {
   await lockServer(host, ssh)
@@ -146,8 +122,7 @@ async function surveyServer(
   const isStale = found.record?.isComplete && found.agent.clusterId === ''
   const survey = isStale ? { ...found, record: undefined } : found
 
-  const resolved = await lookup(parseSshAddress(ssh).host, { all: true })
   const name = survey.agent.node || survey.record?.server.name || nodeNameOf(survey.hostName)
-  const sshAddresses = resolved.map(({ address }) => address)
+  const sshAddresses = await host.addresses()
   return { name: checkName('node', name), ssh, sshAddresses, host, survey, facts: survey }
 }

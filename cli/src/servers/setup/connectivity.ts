@@ -140,7 +140,7 @@ async function probeApi(server: Planned, report: Report): Promise<void> {
   } catch {
     report.fail(
       server.name,
-      `this computer cannot reach ${address}:${API_PORT}; open the port, or pass another --cluster-network`,
+      `this computer cannot reach ${address}:${API_PORT}, which the CLI uses directly, without a jump host; open the port, pass another --cluster-network, or run the CLI in that network`,
     )
   } finally {
     socket.destroy()

@@ -1,5 +1,5 @@
 /** Chooses the addresses and disks of one server. Pure. */
-
+import { size } from '../../output/index.ts'
 import type { Report } from '../host/index.ts'
 import type { DiskFacts, LinkFacts } from '../survey/index.ts'
 import type { ServerAnswers } from './answers.ts'
@@ -39,7 +39,8 @@ function namedDevices({ disks }: ServerAnswers, name: string): string[] {
   return entries.filter(({ node }) => node === owner).map(({ device }) => device)
 }
 
-function findDisk({ survey }: SurveyedServer, device: string): DiskFacts | undefined {
+/** The disk with this name or path. */
+export function findDisk({ survey }: SurveyedServer, device: string): DiskFacts | undefined {
   return survey.disks.find(({ name, paths }) => name === device || paths.includes(device))
 }
 
@@ -170,12 +171,25 @@ function chooseDisks(server: SurveyedServer, answers: ServerAnswers, report: Rep
   if (disks.size + named.length === 0 && !answers.poolDirectory)
     report.fail(
       server.name,
-      `has no ${takesBlank ? 'blank' : 'selected'} disk; name one with --disks, or pass --pool-directory`,
+      `has no ${takesBlank ? 'blank' : 'selected'} disk; name one with --disks, or pass --pool-directory; its disks: ${server.survey.disks.map(describeDisk).join(', ') || 'none'}`,
     )
   return [...disks].map(({ paths }) => paths[0]!)
 }
 
-function whyUnusable(disk: DiskFacts, wipe: boolean): string {
+/** Such as "sdb (1TiB, ext4)". */
+export function describeDisk(disk: DiskFacts): string {
+  const notes = [
+    size(disk.sizeBytes),
+    disk.model,
+    contentOf(disk) || 'blank',
+    disk.state === 'busy' && 'in use',
+    disk.isExternal && 'external',
+  ]
+  return `${disk.name} (${notes.filter(Boolean).join(', ')})`
+}
+
+/** Why a disk cannot hold a pool; empty if it can. */
+export function whyUnusable(disk: DiskFacts, wipe: boolean): string {
   const content = contentOf(disk)
   if (disk.state === 'busy') return `is in use or read-only (${content})`
   if (disk.state === 'partitioned')

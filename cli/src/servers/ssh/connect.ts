@@ -1,11 +1,19 @@
-/** Opens an SSH connection with the administrator's keys, and verifies the host key. */
-import { readFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
-import { KeelsonError } from '@keelson/shared/errors'
-import { connectSsh, type RemoteHost, type SshAddress } from '@keelson/shared/exec'
+import { lookup } from 'node:dns/promises'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import {
+  connectSsh,
+  type RemoteHost,
+  type SshAddress,
+  type SshConnection,
+  type SshHostKey,
+  type SshOptions,
+} from '@keelson/shared/exec'
 import type { Terminal } from '../../terminal/index.ts'
 import { type Session, text } from '../../verb/index.ts'
-import { sshUrl } from './address.ts'
+import { isSameServer, parseSshAddress, type SshTarget, sshUrl } from './address.ts'
+import { resolveSshConfig, type SshConfig } from './config.ts'
+import { readIdentities, secretPrompt } from './credentials.ts'
+import { judgeHostKey, type KeyExpectations, type ListedKey, readListedKeys } from './host-keys.ts'
 import { readKnownHosts, rememberHost } from './known-hosts.ts'
 
 /** Flags of every command that logs in to nodes over SSH. */
@@ -25,53 +33,178 @@ export interface SshLoginValues {
   readonly hostKey: string | undefined
   /** For commands that log in to several servers: fingerprints to accept besides the saved ones. */
   readonly trustedKeys?: readonly string[]
+  /** Replaces the question about a key that is seen for the first time. */
+  readonly confirmNewKey?: (fingerprint: string) => Promise<boolean>
 }
 
-/** Keys that ssh itself would try. */
-const USUAL_KEYS = ['id_ed25519', 'id_ecdsa', 'id_rsa']
-const CONNECT_TIMEOUT_MS = 20_000
+/** A server on which the CLI is logged in. */
+export interface Login extends RemoteHost {
+  /** The IP address that the connection arrived at, and the others of its host name. */
+  addresses(): Promise<string[]>
+}
+
+type LoginSession = Pick<Session, 'progress' | 'terminal'>
+type LoginOptions = Omit<SshOptions, 'isTrusted'>
 
 /**
- * Connects. A new host's key must be given or confirmed by the user, and is then saved. Throws
- * FAILED_PRECONDITION if the host key differs or the user cannot be prompted, and the errors of
- * `connectSsh`.
+ * Connects. A new host's key must be given, listed in known_hosts or confirmed, and is then saved.
+ * Throws FAILED_PRECONDITION if the host key differs or the user cannot be prompted, and the errors
+ * of `connectSsh`.
  */
 export async function connectHost(
-  session: Session,
-  address: SshAddress,
+  session: LoginSession,
+  target: SshTarget,
   flags: SshLoginValues,
-): Promise<RemoteHost> {
+): Promise<Login> {
   const { terminal } = session
-  const ssh = sshUrl(address)
-  const known = (await readKnownHosts(terminal)).find((host) => host.ssh === ssh)
-  const expected = flags.hostKey ?? known?.key
-  let shown = ''
-  const host = await connectSsh(address, {
-    privateKeys: await privateKeys(terminal, flags.identityFile),
-    agentSocket: terminal.env.SSH_AUTH_SOCK,
-    connectTimeoutMs: CONNECT_TIMEOUT_MS,
-    signal: terminal.signal,
-    async isTrusted(fingerprint) {
-      shown = fingerprint
-      if (flags.trustedKeys?.includes(fingerprint)) return true
-      if (expected === undefined) return confirm(terminal, ssh, fingerprint)
-      if (fingerprint === expected) return true
-      throw new KeelsonError(
-        'FAILED_PRECONDITION',
-        `the SSH host key of ${ssh} does not match the expected key`,
-        {
-          details: [
-            `expected ${expected}`,
-            `shown    ${fingerprint}`,
-            'the server was reinstalled or the connection is intercepted; verify the key and pass it with --host-key',
-          ],
-        },
-      )
-    },
+  const ssh = sshUrl(target)
+  const config = await resolveSshConfig(terminal, target)
+  const options = {
+    ...optionsOf(session, config),
+    identities: await readIdentities(terminal, config, flags.identityFile),
+  }
+
+  const entries = (await readKnownHosts(terminal)).filter((host) => isSameServer(host.ssh, ssh))
+  const own = entries.find((host) => host.ssh === ssh)
+  const expectations: KeyExpectations = {
+    trusted: flags.trustedKeys ?? [],
+    required: flags.hostKey,
+    saved: (own ?? entries[0])?.key,
+    listed: await readListedKeys(config),
+  }
+
+  // Once a key is accepted, every further attempt and key exchange must show the same one.
+  let key = ''
+  async function isTrusted({ fingerprint }: SshHostKey): Promise<boolean> {
+    const verdict = judgeHostKey(ssh, fingerprint, {
+      ...expectations,
+      saved: key || expectations.saved,
+    })
+    if (verdict instanceof KeelsonError) throw verdict
+    if (verdict === 'unknown' && !(await acceptsNewKey(fingerprint))) return false
+
+    key = fingerprint
+    return true
+  }
+
+  async function acceptsNewKey(fingerprint: string): Promise<boolean> {
+    session.progress.clear()
+
+    // A list of keys on the command line is meant to be complete.
+    if (config.acceptsNewKeys && expectations.trusted.length === 0) {
+      session.progress.note(`${ssh} has the new host key ${fingerprint}`)
+      return true
+    }
+    return flags.confirmNewKey?.(fingerprint) ?? confirm(terminal, ssh, fingerprint)
+  }
+
+  const { connection, user } = await tryUsers(config, own?.user, (user) => {
+    // Only ssh's own user is asked for a login password; root is a guess.
+    const promptMethods = user === config.address.user ? (config.promptMethods ?? []) : []
+    return tryKeyTypes(
+      { ...config.address, user },
+      { ...options, promptMethods, isTrusted },
+      expectations.listed,
+    )
   })
-  if (known?.key !== shown)
-    await rememberHost(terminal, { ssh, key: shown, node: known?.node ?? '' })
-  return host
+
+  if (own?.key !== key || own.user !== user) {
+    await rememberHost(terminal, { ssh, key, node: own?.node ?? '', user }).catch((error) => {
+      // A read-only hosts.yaml is enough as long as it has the key.
+      if (key === expectations.saved) return
+      connection.close()
+      throw error
+    })
+  }
+
+  return { ...connection, addresses: () => addressesOf(config, connection) }
+}
+
+/** Raises UNAVAILABLE unless the server accepts a new SSH connection. Does not log in. */
+export async function probeSsh(session: LoginSession, url: string): Promise<void> {
+  const config = await resolveSshConfig(session.terminal, parseSshAddress(url))
+
+  try {
+    await connectSsh(config.address, {
+      ...optionsOf(session, config),
+      isTrusted: async () => false,
+    })
+  } catch (error) {
+    if (!isCode(error, 'FAILED_PRECONDITION')) throw error
+  }
+}
+
+function optionsOf(session: LoginSession, config: SshConfig): LoginOptions {
+  // The ssh for a jump host may ask its own questions.
+  if (config.proxy) session.progress.clear()
+  return {
+    ...config,
+    identities: [],
+    askSecret: secretPrompt(session),
+    signal: session.terminal.signal,
+  }
+}
+
+/** Starts with the user of the last login, because servers block clients after failed ones. */
+async function tryUsers(
+  { users }: SshConfig,
+  last: string | undefined,
+  connect: (user: string) => Promise<SshConnection>,
+): Promise<{ connection: SshConnection; user: string }> {
+  const refusals: KeelsonError[] = []
+
+  for (const user of new Set([...users.filter((one) => one === last), ...users])) {
+    try {
+      return { connection: await connect(user), user }
+    } catch (error) {
+      if (refusals.length === 0 && !isCode(error, 'PERMISSION_DENIED')) throw error
+      refusals.push(KeelsonError.from(error))
+    }
+  }
+
+  const [message = '', ...details] = new Set(
+    refusals.flatMap((one) => [one.message, ...one.details]),
+  )
+  throw new KeelsonError('PERMISSION_DENIED', message, { details })
+}
+
+/**
+ * A server has a key of each type, and known_hosts may list only one. The default type comes first,
+ * because that is the one which --host-key and hosts.yaml usually name.
+ */
+async function tryKeyTypes(
+  address: SshAddress,
+  options: SshOptions,
+  listed: readonly ListedKey[],
+): Promise<SshConnection> {
+  const hostKeyTypes = listed.filter(({ isRevoked }) => !isRevoked).map(({ type }) => type)
+  let shownType = ''
+
+  try {
+    return await connectSsh(address, {
+      ...options,
+      isTrusted(key) {
+        shownType = key.type
+        return options.isTrusted(key)
+      },
+    })
+  } catch (error) {
+    const hasOtherType = hostKeyTypes.length > 0 && !hostKeyTypes.includes(shownType)
+    if (!isCode(error, 'FAILED_PRECONDITION') || !hasOtherType) throw error
+
+    return connectSsh(address, { ...options, hostKeyTypes }).catch((second: unknown) => {
+      throw isCode(second, 'FAILED_PRECONDITION') ? error : second
+    })
+  }
+}
+
+async function addressesOf(
+  { address, proxy }: SshConfig,
+  { serverAddress }: SshConnection,
+): Promise<string[]> {
+  // Behind a proxy, the name may mean nothing or something else here.
+  const resolved = proxy ? [] : await lookup(address.host, { all: true })
+  return [serverAddress, ...resolved.map((one) => one.address)]
 }
 
 async function confirm(terminal: Terminal, ssh: string, fingerprint: string): Promise<boolean> {
@@ -87,18 +220,4 @@ async function confirm(terminal: Terminal, ssh: string, fingerprint: string): Pr
     `${ssh} has the host key ${fingerprint}\nTrust this key? [y/N] `,
   )
   return /^y(es)?$/i.test(answer.trim())
-}
-
-async function privateKeys(terminal: Terminal, file: string | undefined): Promise<string[]> {
-  if (file !== undefined) {
-    const path = resolve(terminal.directory, file)
-    return [
-      await readFile(path, 'utf8').catch((cause) => {
-        throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
-      }),
-    ]
-  }
-  const paths = USUAL_KEYS.map((name) => join(terminal.homeDirectory, '.ssh', name))
-  const keys = await Promise.all(paths.map((path) => readFile(path, 'utf8').catch(() => '')))
-  return keys.filter((key) => key !== '')
 }

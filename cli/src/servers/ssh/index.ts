@@ -8,5 +8,6 @@ export {
   writeRemoteFile,
 } from '../host/index.ts'
 export * from './address.ts'
+export * from './config.ts'
 export * from './connect.ts'
 export * from './known-hosts.ts'

@@ -8,20 +8,24 @@ import { readKnownHosts, recordNode, rememberHost } from './known-hosts.ts'
 
 describe('the address of a host', () => {
   it.each([
-    ['10.0.0.5', 'ssh://root@10.0.0.5'],
-    ['ssh://10.0.0.5/', 'ssh://root@10.0.0.5'],
+    ['10.0.0.5', 'ssh://10.0.0.5'],
+    ['ssh://10.0.0.5/', 'ssh://10.0.0.5'],
     ['admin@n7.example:2222', 'ssh://admin@n7.example:2222'],
-    ['ssh://root@[fd00::5]:22', 'ssh://root@[fd00::5]'],
+    ['ssh://root@[fd00::5]:22', 'ssh://root@[fd00::5]:22'],
   ])('%s is %s', (text, url) => {
     expect(sshUrl(parseSshAddress(text))).toBe(url)
   })
 
-  it.each(['', 'https://10.0.0.5', 'ssh://root:secret@10.0.0.5', 'ssh://10.0.0.5/etc'])(
-    'is not "%s"',
-    (text) => {
-      expect(() => parseSshAddress(text)).toThrow('is not an address such as')
-    },
-  )
+  it.each([
+    '',
+    '-oProxyCommand=x',
+    'n1;id',
+    'https://10.0.0.5',
+    'ssh://root:secret@10.0.0.5',
+    'ssh://10.0.0.5/etc',
+  ])('is not "%s"', (text) => {
+    expect(() => parseSshAddress(text)).toThrow('is not an address such as')
+  })
 })
 
 describe('known hosts', () => {

@@ -9,6 +9,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { contextPaths } from '../../context/index.ts'
 import type { Terminal } from '../../terminal/index.ts'
+import { isSameServer } from './address.ts'
 
 /** One SSH host. */
 export interface KnownHost {
@@ -18,6 +19,8 @@ export interface KnownHost {
   readonly key: string
   /** Empty until it is enrolled. */
   readonly node: string
+  /** The user of the last login. */
+  readonly user?: string
 }
 
 /** All of them. Raises INVALID_ARGUMENT when the file cannot be read or understood. */
@@ -38,10 +41,13 @@ export async function readKnownHosts(terminal: Terminal): Promise<readonly Known
   throw new KeelsonError('INVALID_ARGUMENT', `${path} is not a list of known hosts`)
 }
 
-/** Saves an SSH host, replacing any entry for its address. */
+/** Saves an SSH host, replacing its entry. Other users' entries for the server get its key too. */
 export async function rememberHost(terminal: Terminal, host: KnownHost): Promise<void> {
   const others = (await readKnownHosts(terminal)).filter(({ ssh }) => ssh !== host.ssh)
-  await write(terminal, [...others, host])
+  const updated = others.map((one) =>
+    isSameServer(one.ssh, host.ssh) ? { ...one, key: host.key } : one,
+  )
+  await write(terminal, [...updated, host])
 }
 
 /** Records the address a node has; without one, that its address is no node's any more. */

@@ -1,7 +1,7 @@
 /** The SSH connections of one command: their addresses, their locks, and closing them. */
 import type { Node } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { RemoteHost, SshAddress } from '@keelson/shared/exec'
+import type { RemoteHost } from '@keelson/shared/exec'
 import { usageError } from '../../../errors/index.ts'
 import {
   connectHost,
@@ -10,12 +10,13 @@ import {
   readBootId,
   readKnownHosts,
   type SshLoginValues,
+  type SshTarget,
   sshLoginFlags,
   sshUrl,
 } from '../../../servers/index.ts'
 import { mutationFlags, repeated, type Session, texts } from '../../../verb/index.ts'
 
-type Override = readonly [server: string, address: SshAddress]
+type Override = readonly [server: string, address: SshTarget]
 
 /** Flags of the commands that log in to several servers. */
 export const loginFlags = {
@@ -41,10 +42,10 @@ export interface LoginValues {
 export interface Logins extends Disposable {
   readonly values: SshLoginValues
   /** From --ssh only. */
-  givenAddressOf(server: string): SshAddress | undefined
-  /** From --ssh, or as saved for this server, or else root at its own address. */
-  addressOf(name: string, address: string): Promise<SshAddress>
-  connect(address: SshAddress): Promise<RemoteHost>
+  givenAddressOf(server: string): SshTarget | undefined
+  /** From --ssh, or as saved for this server, or else its own address. */
+  addressOf(name: string, address: string): Promise<SshTarget>
+  connect(address: SshTarget): Promise<RemoteHost>
   /** Raises FAILED_PRECONDITION unless the server has the boot ID that the node last reported. */
   connectNode(node: Node): Promise<RemoteHost>
   /** Locks a server once, by whichever address it is reached. A dry run locks nothing. */
@@ -77,7 +78,7 @@ export function createLogins(session: Session, flags: LoginValues): Logins {
       const saved =
         known.find(({ node }) => node === name) ??
         known.find(({ ssh }) => parseSshAddress(ssh).host === address)
-      return saved ? parseSshAddress(saved.ssh) : { user: 'root', host: address, port: 22 }
+      return saved ? parseSshAddress(saved.ssh) : { host: address }
     },
     async connect(address) {
       const url = sshUrl(address)

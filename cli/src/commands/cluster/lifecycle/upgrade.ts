@@ -16,6 +16,7 @@ import {
   readReleaseDropIn,
   refuseProblems,
   releaseFlag,
+  requireLinuxWorkstation,
   restartEtcd,
   runsRelease,
   type UpgradeTarget,
@@ -53,6 +54,8 @@ export const upgrade: Verb = defineVerb({
     'cluster upgrade --ssh n1=ssh://admin@10.0.0.1',
   ],
   async run({ flags, session }) {
+    if (!flags.release || (flags.agents && !flags.agent)) requireLinuxWorkstation()
+
     using logins = createLogins(session, flags)
     const plane = await discover(session, logins)
     requireHealthyEtcd(plane)

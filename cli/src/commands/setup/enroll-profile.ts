@@ -9,7 +9,7 @@ import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { Progress } from '../../output/index.ts'
 import type { Check } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { findNode } from './agent-health.ts'
+import { findNode } from '../node/agent-health.ts'
 
 const LOOK_MS = 500
 /** A node reports its hardware on first contact, but probing many disks takes longer. */
