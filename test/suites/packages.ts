@@ -92,6 +92,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['iperf3', 'iperf3', ['test/bench/networks']],
   // Guests boot with it, and have no libraries.
   ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, 'test/lab/uml']],
+  ['nft', 'nftables', ['test/networks']],
   ['ethtool', 'ethtool', SWITCHES],
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],

@@ -4702,6 +4702,8 @@ const BridgeBondShape: Shape = {
 const BridgeStatusShape: Shape = {
   phase: { after: 'BRIDGE_PHASE_' },
   message: '',
+  noCarrier: { maybe: false },
+  noDefaultRoute: { maybe: false },
 }
 
 const UpdateBridgeResponseShape: Shape = {

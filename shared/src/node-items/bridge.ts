@@ -8,6 +8,20 @@ import { type Infer, integer, text } from './fields.ts'
 /** The interface names that Linux accepts. */
 export const INTERFACE_NAME: RegExp = /^(?!\.{1,2}$)[^\s/:]{1,15}$/
 
+/**
+ * The link through which VMs leave with their gateway node's own address. It is the same on every
+ * node, so that a gateway can move. An agent maintains it while a bridge has `bridgePort`.
+ */
+export const HOST_NAT = {
+  bridgePort: 'keelson-nat-br',
+  hostInterface: 'keelson-nat',
+  address: '198.19.255.1/24',
+  macAddress: '02:6b:6e:61:74:01',
+  /** The name of its nftables tables. */
+  table: 'keelson-nat',
+  rulesFile: '/etc/keelson/nat.nft',
+} as const
+
 const interfaceName = text('interface name', INTERFACE_NAME)
 
 /** Strict, because ignoring a newer setting could connect the port to the wrong VLANs. */
@@ -43,6 +57,10 @@ const spec = v.object({
 
 const status = v.object({
   ports: v.optional(v.array(v.object({ name: v.string(), error: v.optional(v.string()) }))),
+  /** No port has a carrier, or the interface of a NAT bridge's default route has none. */
+  noCarrier: v.optional(v.boolean()),
+  /** Only for a NAT bridge. */
+  noDefaultRoute: v.optional(v.boolean()),
 })
 
 /** The item "bridge". */

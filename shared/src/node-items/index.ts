@@ -12,7 +12,7 @@ export type {
   BackupTask,
   RepositoryHealth,
 } from './backup-job.ts'
-export { type BridgePortSpec, INTERFACE_NAME } from './bridge.ts'
+export { type BridgePortSpec, HOST_NAT, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'
 export type { ImageVolume } from './image.ts'
 export type { MigrationOrder } from './migration.ts'

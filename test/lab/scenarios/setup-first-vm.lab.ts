@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { installTools } from '../../suites/packages.ts'
 import type { Containers } from '../containers.ts'
 import { build, startFreshContainers } from '../fresh-containers.ts'
+import { checkNatGuard } from './nat-guard.ts'
 
 const CLI = resolve(import.meta.dirname, '../../../keelson')
 const WORKSTATION = '192.0.2.1'
@@ -69,4 +70,15 @@ it('lets the guest reach the outside, but not its node', async () => {
   const targets = [`${WORKSTATION} 80`, `${site.server('a').address} 2379`, '198.19.255.1 22']
   const probes = targets.map((target) => `! nc -w 10 ${target} -e true || echo ${target}`)
   expect(await keelson(`vm ssh web -- '${probes.join('; ')}'`)).toBe(`${WORKSTATION} 80\n`)
+})
+
+it('keeps the guest from its node while a firewall is applied', async ({ annotate }) => {
+  const server = site.server('a')
+  const outageSeconds = await checkNatGuard({
+    inGuest: (script) => keelson(`vm ssh web -- '${script}'`),
+    onGateway: server.ok,
+    nodeAddress: server.address,
+    outside: `${WORKSTATION} 80`,
+  })
+  await annotate(`outside access returned after ${outageSeconds.toFixed(1)} s`)
 })

@@ -57,7 +57,12 @@ describe('a bridge', () => {
     const runner = agent()
     await expect.poll(() => runner.capabilities()).toEqual(['bridge'])
     runner.offer([lan])
-    await seen(runner, { phase: 'Ready', status: { ports: [{ name: 'eth1' }, { name: 'eth2' }] } })
+    await seen(runner, {
+      phase: 'Ready',
+      status: { ports: [{ name: 'eth1' }, { name: 'eth2' }], noCarrier: true },
+    })
+    node.ip('link', 'set', 'eth1-far', 'up')
+    await seen(runner, { status: { ports: [{ name: 'eth1' }, { name: 'eth2' }] } })
     const marks = node.vsctl('get', 'Bridge', 'br-lan', 'external_ids')
     expect(marks.trim()).toBe('{keelson-cluster=c1, keelson-uid=u1}')
     await expect.poll(() => node.ip('link', 'show', 'eth1')).toMatch(/[<,]UP[,>]/)

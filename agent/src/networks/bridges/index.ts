@@ -1,5 +1,6 @@
 /** Manages Open vSwitch bridges on this node. Only rows tagged as Keelson's are changed. */
 import { join } from 'node:path'
+import { HOST_NAT } from '@keelson/shared/node-items'
 import type {
   DriverContext,
   DriverModule,
@@ -8,12 +9,15 @@ import type {
 } from '../../reconcile/index.ts'
 import { createBridgeDriver } from './driver.ts'
 import { readNodeLinks } from './host-links.ts'
+import { withHostNat } from './nat/index.ts'
 import { simulateBridges } from './simulated.ts'
+import type { BridgeStep } from './step.ts'
 
 export { simulateBridges } from './simulated.ts'
 
 /** How long a coordinator may take to answer over a bridge. */
 const TRIAL_MS = 60_000
+const OVSDB_SOCKET = 'run/openvswitch/db.sock'
 
 /** Without a data directory, the driver neither starts nor rolls back a trial. */
 type BridgeNode = Pick<NodeDriverDeps, 'clusterId' | 'runner' | 'servers' | 'sysroot'> & {
@@ -24,12 +28,12 @@ type BridgeNode = Pick<NodeDriverDeps, 'clusterId' | 'runner' | 'servers' | 'sys
 export function openBridgeDriver(
   { clusterId, dataDirectory, runner, servers, sysroot }: BridgeNode,
   { clock, rng, wake }: Pick<DriverContext, 'clock' | 'rng' | 'wake'>,
-): ItemDriver<'bridge'> {
+): ItemDriver<'bridge', BridgeStep> {
   const parts = { clock, clusterId, rng, runner }
   const links = join(sysroot, 'sys/class/net')
   const tables = join(sysroot, 'proc/net')
   const readLinks = () => readNodeLinks({ ...parts, links, tables, servers: servers() })
-  const socket = join(sysroot, 'run/openvswitch/db.sock')
+  const socket = join(sysroot, OVSDB_SOCKET)
   const trial = dataDirectory !== undefined && {
     path: join(dataDirectory, 'bridge-trial.json'),
     servers,
@@ -40,7 +44,13 @@ export function openBridgeDriver(
 
 /** The driver module for the item kind "bridge". */
 export const bridgeModule: DriverModule = {
-  real: (node) => (context) => openBridgeDriver(node, context),
+  real: (node) => (context) =>
+    withHostNat(openBridgeDriver(node, context), {
+      runner: node.runner,
+      clock: context.clock,
+      rulesFile: join(node.sysroot, HOST_NAT.rulesFile),
+      socket: join(node.sysroot, OVSDB_SOCKET),
+    }),
   simulated({ links }) {
     // The bridges outlive a restart of the simulated agent.
     const driver = simulateBridges(links)

@@ -98,7 +98,8 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): ObservedBridge {
     const error = errorOf(link)
     return { name: link.name, ...(error !== undefined && { error }) }
   })
-  const seen = { bridge, status: { ports } }
+  const noCarrier = inOrder.length > 0 && !inOrder.some(({ hasCarrier }) => hasCarrier)
+  const seen = { bridge, status: { ports, noCarrier: noCarrier || undefined } }
   const errors = ports.flatMap(({ error, name }) => (error ? `port ${name}: ${error}` : []))
   if (errors.length > 0)
     return { ...seen, trouble: { phase: 'Failed', message: errors.join('; ') } }

@@ -5,4 +5,5 @@
  */
 export { openWireguard } from './driver.ts'
 export { discardWireguardKey } from './keys.ts'
+export { INTERFACE as WIREGUARD_INTERFACE } from './routing.ts'
 export { simulateWireguard } from './simulated.ts'

@@ -1,28 +1,31 @@
 /**
  * Lets VMs reach the outside through their gateway node's own address. Each node gets the same
  * private link, which acts as the upstream router of the external network `nat`. No physical
- * interface changes, so this cannot cut off SSH.
+ * interface changes, so this cannot cut off SSH. The setup writes the rules; the agent loads them
+ * and maintains the link.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
+import { HOST_NAT } from '@keelson/shared/node-items'
 import { readSystemdFile, writeRemoteFile } from '../ssh/index.ts'
 
 /** The bridge of the NAT uplink. */
 export const NAT_BRIDGE = 'br-nat'
-/** The host's end of the link, as in keelson-nat.service. */
-export const NAT_INTERFACE = 'keelson-nat'
+/** The host's end of the link. */
+export const NAT_INTERFACE = HOST_NAT.hostInterface
 /** The end that joins the bridge. */
-export const NAT_PORT = 'keelson-nat-br'
+export const NAT_PORT = HOST_NAT.bridgePort
 /** The address of the host's end. */
-export const NAT_GATEWAY = '198.19.255.1/24'
+export const NAT_GATEWAY = HOST_NAT.address
 
 const UNIT_FILE = '/etc/systemd/system/keelson-nat.service'
-const RULES_FILE = '/etc/keelson/nat.nft'
+const RULES_FILE = HOST_NAT.rulesFile
 /** The list of the nodes' subnets in the rules. */
 const NODE_SUBNETS = /(?<=^\s*ip daddr \{)[^}]*(?=\} tcp dport \{ 2379)/m
 
-function renderRules(nodeSubnets: readonly string[], isRouter: boolean): string {
-  return `# Loaded by keelson-nat.service. After a change, run: systemctl reload keelson-nat
+/** The initial rules file. `isRouter` says that the server already forwards other traffic. */
+export function renderNatRules(nodeSubnets: readonly string[], isRouter: boolean): string {
+  return `# The Keelson agent loads this file when it changes, and when the rules disappear.
 table inet keelson-nat
 delete table inet keelson-nat
 table inet keelson-nat {
@@ -64,7 +67,7 @@ export async function installHostNat(
 ): Promise<void> {
   const forwarding = await host.run(`[ -e ${RULES_FILE} ] || cat /proc/sys/net/ipv4/ip_forward`)
   if (forwarding !== '')
-    await writeRemoteFile(host, RULES_FILE, renderRules(nodeSubnets, forwarding.trim() === '1'))
+    await writeRemoteFile(host, RULES_FILE, renderNatRules(nodeSubnets, forwarding.trim() === '1'))
   await writeRemoteFile(host, UNIT_FILE, await readSystemdFile('keelson-nat.service'))
   await host.run(`chmod 644 ${UNIT_FILE}
     systemctl enable -q --now keelson-nat || { journalctl -q -o cat -n 12 -u keelson-nat >&2; exit 1; }`)
@@ -94,6 +97,9 @@ export async function removeHostNat(host: RemoteHost): Promise<void> {
   await host.run(`[ -e ${RULES_FILE} ] || exit 0
     ! grep -q 'policy drop' ${RULES_FILE} || echo 0 >/proc/sys/net/ipv4/ip_forward
     systemctl disable -q --now keelson-nat
-    nft delete table inet keelson-nat
+    for family in netdev inet; do
+      nft "add table $family keelson-nat; delete table $family keelson-nat"
+    done
+    ip link delete ${NAT_INTERFACE} 2>/dev/null || true
     rm -f ${UNIT_FILE} ${RULES_FILE}`)
 }

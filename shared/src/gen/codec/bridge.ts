@@ -32,6 +32,8 @@ export const bridgeSpecCodec = to.record<pb.BridgeSpec, model.BridgeSpec>({
 export const bridgeStatusCodec = to.record<pb.BridgeStatus, model.BridgeStatus>({
   phase: bridgePhaseCodec,
   message: to.text,
+  noCarrier: to.unless(false, to.bool),
+  noDefaultRoute: to.unless(false, to.bool),
 })
 
 export const bridgeCodec = to.record<pb.Bridge, model.Bridge>({

@@ -55,6 +55,13 @@ export interface BridgeStatus {
   readonly phase: BridgePhase
   /** Description of the current problem, if any. */
   readonly message: string
+  /**
+   * The uplink is down: no port has a carrier or, for the NAT bridge, the interface of the node's
+   * default route has none.
+   */
+  readonly noCarrier?: boolean
+  /** This is the NAT bridge, and its node has no IPv4 default route. */
+  readonly noDefaultRoute?: boolean
 }
 
 /** An Open vSwitch bridge on one node. */

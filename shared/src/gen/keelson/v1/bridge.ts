@@ -332,6 +332,13 @@ export interface BridgeStatus {
   phase: BridgePhase;
   /** Description of the current problem, if any. */
   message: string;
+  /**
+   * The uplink is down: no port has a carrier or, for the NAT bridge, the interface of the node's
+   * default route has none.
+   */
+  noCarrier: boolean;
+  /** This is the NAT bridge, and its node has no IPv4 default route. */
+  noDefaultRoute: boolean;
 }
 
 /** A bridge to create. */
@@ -1009,7 +1016,7 @@ export const BridgeBond: MessageFns<BridgeBond> = {
 };
 
 function createBaseBridgeStatus(): BridgeStatus {
-  return { phase: 0, message: "" };
+  return { phase: 0, message: "", noCarrier: false, noDefaultRoute: false };
 }
 
 export const BridgeStatus: MessageFns<BridgeStatus> = {
@@ -1019,6 +1026,12 @@ export const BridgeStatus: MessageFns<BridgeStatus> = {
     }
     if (message.message !== "") {
       writer.uint32(18).string(message.message);
+    }
+    if (message.noCarrier !== false) {
+      writer.uint32(24).bool(message.noCarrier);
+    }
+    if (message.noDefaultRoute !== false) {
+      writer.uint32(32).bool(message.noDefaultRoute);
     }
     return writer;
   },
@@ -1052,6 +1065,22 @@ export const BridgeStatus: MessageFns<BridgeStatus> = {
             message.message = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.noCarrier = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.noDefaultRoute = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1068,6 +1097,16 @@ export const BridgeStatus: MessageFns<BridgeStatus> = {
     return {
       phase: isSet(object.phase) ? bridgePhaseFromJSON(object.phase) : 0,
       message: isSet(object.message) ? globalThis.String(object.message) : "",
+      noCarrier: isSet(object.noCarrier)
+        ? globalThis.Boolean(object.noCarrier)
+        : isSet(object.no_carrier)
+        ? globalThis.Boolean(object.no_carrier)
+        : false,
+      noDefaultRoute: isSet(object.noDefaultRoute)
+        ? globalThis.Boolean(object.noDefaultRoute)
+        : isSet(object.no_default_route)
+        ? globalThis.Boolean(object.no_default_route)
+        : false,
     };
   },
 
@@ -1079,6 +1118,12 @@ export const BridgeStatus: MessageFns<BridgeStatus> = {
     if (message.message !== "") {
       obj.message = message.message;
     }
+    if (message.noCarrier !== false) {
+      obj.noCarrier = message.noCarrier;
+    }
+    if (message.noDefaultRoute !== false) {
+      obj.noDefaultRoute = message.noDefaultRoute;
+    }
     return obj;
   },
 
@@ -1089,6 +1134,8 @@ export const BridgeStatus: MessageFns<BridgeStatus> = {
     const message = createBaseBridgeStatus();
     message.phase = object.phase ?? 0;
     message.message = object.message ?? "";
+    message.noCarrier = object.noCarrier ?? false;
+    message.noDefaultRoute = object.noDefaultRoute ?? false;
     return message;
   },
 };

@@ -1,0 +1,55 @@
+/**
+ * The rules that keep VMs away from their gateway node.
+ *
+ * Any firewall can flush nftables, so the link fails closed: a tc filter, which a flush does not
+ * touch, drops every frame without a mark. Only the table that guards the node sets that mark.
+ */
+import { HOST_NAT, WIREGUARD_PORT } from '@keelson/shared/node-items'
+import { GENEVE_PORT } from '../../ovn/index.ts'
+
+const { bridgePort, hostInterface, table } = HOST_NAT
+
+/** Exists only while a frame crosses the link, so it cannot collide with other users of marks. */
+const MARK = 0x6b_6e_61_74
+
+/** Classic BPF instructions. Each is an opcode, two jump offsets and an operand. */
+const GATE_INSTRUCTIONS = [
+  '32 0 0 4294963220', // Load the mark (SKF_AD_OFF + SKF_AD_MARK).
+  `21 0 1 ${MARK}`, // Skip the next instruction unless it is ours.
+  '6 0 0 0', // TC_ACT_OK
+  '6 0 0 2', // TC_ACT_SHOT
+]
+
+/** The tc filter, in the form that tc both reads and prints. */
+export const GATE_BYTECODE: string = [GATE_INSTRUCTIONS.length, ...GATE_INSTRUCTIONS].join(',')
+
+/** Both directions are filtered on the host's end: Open vSwitch resets the qdiscs of its ports. */
+export const GATE_DIRECTIONS = ['ingress', 'egress'] as const
+
+/**
+ * One nftables transaction with the guard and the node's rules file, so an error in the file
+ * changes nothing. The file comes last and can insert exceptions.
+ */
+export function renderRuleset(rulesFile: string): string {
+  return `table netdev ${table}
+delete table netdev ${table}
+table netdev ${table} {
+  chain open_link {
+    type filter hook egress devices = { ${hostInterface}, ${bridgePort} } priority 0
+    meta mark set ${MARK}
+  }
+  chain clear_mark {
+    type filter hook ingress devices = { ${hostInterface}, ${bridgePort} } priority -1
+    meta mark set 0
+  }
+  chain from_vms {
+    type filter hook ingress device "${hostInterface}" priority 0; policy drop
+    meta protocol arp accept
+    udp dport { ${GENEVE_PORT}, ${WIREGUARD_PORT} } drop
+    # The node's own addresses have the type "local".
+    meta protocol ip fib daddr type unicast accept
+  }
+}
+include "${rulesFile}"
+`
+}
