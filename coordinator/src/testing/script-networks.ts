@@ -38,6 +38,7 @@ import {
   tracePackets,
 } from '../kinds/index.ts'
 import { admitLoadBalancerSpec } from '../kinds/networks/load-balancer/resource.ts'
+import { routers } from '../kinds/networks/router/resource.ts'
 import { admitSecurityGroupSpec } from '../kinds/networks/security-group/resource.ts'
 import { pendingAssignments } from './assignments.ts'
 import { convergedReport } from './report.ts'
@@ -90,6 +91,11 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
       item.uid === uid ? { ...item, status: { silent } } : item,
     )
     return submit(world, 'RecordObserved', node, { node, observed: { ...report, items } })
+  },
+  'router show'({ state }, _command, [name = '']) {
+    const router = state.table('router').get(name)!
+    const { status } = routers.present!(router, { state, presence: () => undefined })
+    return `${status.phase}: ${status.message}`
   },
   'router exits': (world) =>
     submit(world, 'MoveRouterExits', 'exits', { routers: routersNeedingFailover(world.state) }),

@@ -1,5 +1,11 @@
-/** Reports networks that nodes cannot set up, or that are out of addresses. */
-import { rolloutWaits, subnetUsage, transitEncryptionStatus } from '../../kinds/index.ts'
+/** Reports failed networks, bridges, gateways and tunnels, and networks out of addresses. */
+import {
+  bridgeFailure,
+  gatewayFailure,
+  rolloutWaits,
+  subnetUsage,
+  transitEncryptionStatus,
+} from '../../kinds/index.ts'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import { createCaseFinder, type FindingCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
@@ -28,6 +34,23 @@ export function networkFindings(state: StateView): readonly FindingGroup[] {
   return [
     ...lacking,
     {
+      reason: 'GatewayDown',
+      urgency: 'Now',
+      one: 'The VMs behind router {} have no outside access',
+      many: 'The VMs behind {} routers have no outside access',
+      command: 'keelson router show {}',
+      commandOfMany: 'keelson router list',
+      cases: failedGateways(state),
+    },
+    {
+      reason: 'BridgeDown',
+      urgency: 'Soon',
+      one: 'Bridge {} or its uplink has failed',
+      many: '{} bridges or their uplinks have failed',
+      command: 'keelson bridge list',
+      cases: failedBridges(state),
+    },
+    {
       reason: 'WireguardDown',
       urgency: state.cluster.get('info')?.transitEncryption === 'Enabled' ? 'Now' : 'Soon',
       one: 'The WireGuard tunnel of {} is not ready',
@@ -53,6 +76,28 @@ export function networkFindings(state: StateView): readonly FindingGroup[] {
       cases: fullNetworks(state),
     },
   ]
+}
+
+function failedGateways(state: StateView): readonly FindingCase[] {
+  return [...state.table('router').values()].flatMap((router) => {
+    const { meta, spec } = router
+    const hasVms = spec.networks.some((network) => state.plugged.of(network).nodes.length > 0)
+    if (!hasVms || meta.deletionRequestedAt !== undefined) return []
+
+    const message = gatewayFailure(state, router)
+    return message === undefined ? [] : { subject: `router/${meta.name}`, message }
+  })
+}
+
+function failedBridges(state: StateView): readonly FindingCase[] {
+  return [...state.table('ovsBridge').values()].flatMap((bridge) => {
+    const { meta, spec } = bridge
+    // An offline node has its own finding, and its last report may be outdated.
+    if (state.nodes.get(spec.node)?.status.phase !== 'Online') return []
+
+    const message = bridgeFailure(state, bridge)
+    return message === undefined ? [] : { subject: `bridge/${spec.node}/${meta.name}`, message }
+  })
 }
 
 function brokenTunnels(state: StateView): readonly FindingCase[] {

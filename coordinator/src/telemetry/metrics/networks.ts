@@ -1,5 +1,5 @@
 /** Prometheus metrics of tenant networks: readiness on nodes, and address usage. */
-import { floatingIpStatus, networks as resource } from '../../kinds/index.ts'
+import { floatingIpStatus, gatewayFailure, networks as resource } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
 
@@ -54,6 +54,14 @@ export function networkMetrics(state: StateView): readonly Metric[] {
       routers.map(({ meta, status: { exitNode } }) => ({
         labels: { router: meta.name, node: exitNode },
         value: Number(state.nodes.get(exitNode)?.status.phase === 'Online'),
+      })),
+    ),
+    gauge(
+      'router_gateway_ready',
+      "Whether the router's gateway node is online and has a working uplink.",
+      routers.map((router) => ({
+        labels: { router: router.meta.name },
+        value: Number(gatewayFailure(state, router) === undefined),
       })),
     ),
   ]

@@ -1,6 +1,6 @@
 /** Sends a bridge to its node and records the node's report. */
 import { type Bridge, sameData } from '@keelson/shared/model'
-import type { BridgePortSpec, ItemSpec } from '@keelson/shared/node-items'
+import type { BridgePortSpec, ItemSpec, ItemStatus } from '@keelson/shared/node-items'
 import type { DirectOnNodes } from '../../common/on-nodes.ts'
 import { ownValue } from '../../common/own-value.ts'
 
@@ -19,9 +19,14 @@ export const onNodes: DirectOnNodes<'bridge'> = {
     return bridge && { uid: bridge.meta.uid, spec: specOf(bridge) }
   },
   removal: (state, name) => specOf(state.table('ovsBridge').get(name)!),
-  observed(draft, { isLeaving, name }, { message, phase }) {
+  observed(draft, { isLeaving, name }, { message, phase, status: uplink }) {
     const bridge = draft.get('ovsBridge', name)
-    const status: Bridge['status'] = { phase: isLeaving ? 'Deleting' : phase, message }
+    const status: Bridge['status'] = {
+      phase: isLeaving ? 'Deleting' : phase,
+      message: message || describeUplink(uplink),
+      ...(uplink.noCarrier && { noCarrier: true }),
+      ...(uplink.noDefaultRoute && { noDefaultRoute: true }),
+    }
     if (!bridge || sameData(status, bridge.status)) return
     draft.put('ovsBridge', name, { ...bridge, status })
     if (status.phase === bridge.status.phase) return
@@ -36,6 +41,11 @@ export const onNodes: DirectOnNodes<'bridge'> = {
     for (const id of draft.state.table('ovsBridge').idsWithPrefix(`${node}/`))
       draft.remove('ovsBridge', id)
   },
+}
+
+function describeUplink({ noCarrier, noDefaultRoute }: ItemStatus<'bridge'>): string {
+  if (noCarrier) return 'the uplink has no carrier; check the cable and the switch port'
+  return noDefaultRoute ? 'the node has no IPv4 default route' : ''
 }
 
 function specOf({ meta, spec }: Bridge): ItemSpec<'bridge'> {

@@ -7,11 +7,11 @@ import {
   type FloatingIpStatus,
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
-import { isOnline } from '../../common/lookup.ts'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { routeToExternal } from '../network/nat.ts'
 import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
+import { gatewayFailure } from '../network/uplink.ts'
 
 /** Floating IPs in the API. */
 export const floatingIps = defineResource({
@@ -54,6 +54,7 @@ export function floatingIpStatus(state: StateView, { spec, status }: FloatingIp)
     return { ...status, phase: 'Unreachable', message }
   }
   const routed = { ...status, internalAddress: route.inside }
-  if (isOnline(state, route.router.status.exitNode)) return { ...routed, phase: 'Assigned' }
-  return { ...routed, phase: 'Unreachable', message: 'the router has no online gateway node' }
+  const failure = gatewayFailure(state, route.router)
+  if (failure === undefined) return { ...routed, phase: 'Assigned' }
+  return { ...routed, phase: 'Unreachable', message: failure }
 }

@@ -132,7 +132,8 @@ function externalNetworksOn(state: StateView, node: string): readonly NetworkRec
     .filter(({ spec }) => spec.kind !== 'Geneve')
 }
 
-function hasLink(state: StateView, node: string, link: string | undefined): boolean {
+/** Whether the node's inventory lists the interface. */
+export function hasLink(state: StateView, node: string, link: string | undefined): boolean {
   const nics = state.inventory.get(`${node}/nics`)?.facts as NicFacts | undefined
   return nics?.links.some(({ name }) => name === link) ?? false
 }

@@ -1,10 +1,10 @@
 /** Simulates the switching, routing and NAT between the two ends of a packet trace. */
 import type { TraceStep } from '@keelson/shared/model'
 import type { Port, StateView } from '../../../state/index.ts'
-import { isOnline } from '../../common/lookup.ts'
 import { gatewayFor } from './dependents.ts'
 import { natMappings } from './nat.ts'
 import type { RouterRecord } from './records.ts'
+import { gatewayFailure, uplinkFailure } from './uplink.ts'
 
 /** One end of a trace: the port of a VM, or only an address. */
 export interface TraceEndpoint {
@@ -39,13 +39,14 @@ export function afterDnat(
   to: TraceEndpoint,
 ): { readonly step: TraceStep; readonly end: TraceEndpoint } | undefined {
   for (const router of state.table('router').values()) {
-    const { meta, spec, status } = router
+    const { meta, spec } = router
     if (spec.exit?.network !== to.network) continue
     const floating = natMappings(state, router).find(({ outside }) => outside === to.address)
     if (!floating) continue
     const end = findPort(state, spec.networks, floating.inside)
-    const passes = end !== undefined && isOnline(state, status.exitNode)
-    const message = `${passes ? 'forwards' : 'cannot forward'} floating IP ${to.address} to ${floating.virtualMachine}`
+    const failure = gatewayFailure(state, router)
+    const passes = end !== undefined && failure === undefined
+    const message = `${passes ? 'forwards' : 'cannot forward'} floating IP ${to.address} to ${floating.virtualMachine}${failure ? `: ${failure}` : ''}`
     return { step: { subject: `router/${meta.name}`, passes, message }, end: end ?? to }
   }
   return undefined
@@ -67,6 +68,9 @@ export function findPort(
 export function routeStep(state: StateView, from: TraceEndpoint, to: TraceEndpoint): TraceStep {
   const { spec } = state.table('network').get(from.network)!
   const subject = `network/${from.network}`
+  const brokenUplink = uplinkStep(state, from, to) ?? uplinkStep(state, to, from)
+  if (brokenUplink) return brokenUplink
+
   if (from.network === to.network) {
     if (spec.isolatePorts && to.port)
       return { subject, passes: false, message: 'its VMs are isolated from each other' }
@@ -83,6 +87,18 @@ export function routeStep(state: StateView, from: TraceEndpoint, to: TraceEndpoi
     return { subject, passes: false, message: `no router connects it to ${target}` }
   }
   return missingGateway(state, from) ?? routerStep(state, router, from, to)
+}
+
+/** Stops packets that must cross the failed uplink of a VM on an external network. */
+function uplinkStep(
+  state: StateView,
+  { network, port }: TraceEndpoint,
+  other: TraceEndpoint,
+): TraceStep | undefined {
+  if (!port || (other.network === network && other.port?.node === port.node)) return undefined
+
+  const message = uplinkFailure(state, network, port.node)
+  return message ? { subject: `node/${port.node}`, passes: false, message } : undefined
 }
 
 function routerStep(
@@ -103,8 +119,8 @@ function routerStep(
     return { subject, passes: false, message: `it is not attached to "${to.network}"` }
   if (!spec.exit || from.address.includes(':'))
     return { subject, passes: false, message: `it has no external route to ${to.address}` }
-  if (!isOnline(state, status.exitNode))
-    return { subject, passes: false, message: 'it has no gateway node that is online' }
+  const failure = gatewayFailure(state, router)
+  if (failure) return { subject, passes: false, message: failure }
   const message = `leaves through gateway node ${status.exitNode} as ${afterSnat(state, from).address}`
   return { subject, passes: true, message }
 }

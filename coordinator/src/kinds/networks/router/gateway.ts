@@ -1,21 +1,29 @@
-/** Chooses the single NAT gateway node of a router, and replaces it when it goes offline. */
+/** Chooses the single NAT gateway node of a router, and replaces it when it cannot forward. */
 import { reachingNodes } from '../../../placement/index.ts'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
 import type { RouterRecord } from '../network/records.ts'
+import { gatewayFailure, isUplinkReady, uplinkFailure } from '../network/uplink.ts'
 
 /**
  * Keeps the current node if possible, or else picks the one with the fewest gateways. Empty if no
- * online node reaches the external network.
+ * online node is ready to forward to the external network.
  */
 export function chooseGatewayNode(state: StateView, network: string, before = ''): string {
   const online = reachingNodes(state, network).filter(
     (node) => isOnline(state, node) && !state.nodes.get(node)?.spec.witness,
   )
-  const inService = online.filter((node) => isInService(state, node))
-  const able = inService.length > 0 ? inService : online
+  // A move ends open connections, so the current node stays while its bridge is only being changed.
+  const forwarding = online.filter((node) =>
+    node === before
+      ? uplinkFailure(state, network, node) === undefined
+      : isUplinkReady(state, network, node),
+  )
+  const inService = forwarding.filter((node) => isInService(state, node))
+  const able = inService.length > 0 ? inService : forwarding
   if (able.includes(before)) return before
+
   const load = new Map<string, number>()
   for (const { status } of state.table('router').values())
     load.set(status.exitNode, (load.get(status.exitNode) ?? 0) + 1)
@@ -30,7 +38,7 @@ export function routersNeedingFailover(state: StateView): readonly string[] {
   )
 }
 
-/** Fails over the gateways of lost nodes. */
+/** Fails over the gateways that cannot stay on their nodes. */
 export function decideMoveExits(
   state: StateView,
   { routers, stamp }: CommandOf<'MoveRouterExits'>,
@@ -42,21 +50,24 @@ export function decideMoveExits(
     if (!router || exitNode === undefined) continue
     draft.put('router', name, { ...router, status: { ...router.status, exitNode } })
     const from = router.status.exitNode || 'no node'
+    const cause = uplinkFailure(state, router.spec.exit!.network, router.status.exitNode)
     draft.event(
-      isOnline(state, router.status.exitNode) ? 'Normal' : 'Warning',
+      gatewayFailure(state, router) === undefined ? 'Normal' : 'Warning',
       'RouterExitMoved',
       `router/${name}`,
-      `from ${from} to ${exitNode}`,
+      `from ${from} to ${exitNode}${cause ? `: ${cause}` : ''}`,
     )
   }
   return draft.decision({ name: '' })
 }
 
 /** Undefined if the way out stays where it is. */
-function nextExitNode(state: StateView, { meta, spec, status }: RouterRecord): string | undefined {
+function nextExitNode(state: StateView, router: RouterRecord): string | undefined {
+  const { meta, spec, status } = router
   const { exitNode } = status
   if (!spec.exit || meta.deletionRequestedAt !== undefined) return undefined
-  if (exitNode !== '' && isInService(state, exitNode)) return undefined
+  if (isInService(state, exitNode) && gatewayFailure(state, router) === undefined) return undefined
+
   const next = chooseGatewayNode(state, spec.exit.network, exitNode)
   return next === '' || next === exitNode ? undefined : next
 }

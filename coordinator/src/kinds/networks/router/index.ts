@@ -14,7 +14,7 @@ declare module '../../common/command.ts' {
     readonly CreateRouter: OwnedCreateFields<RouterSpec>
     readonly UpdateRouter: ReplaceSpecFields<RouterSpec>
     readonly DeleteRouter: { readonly name: string }
-    /** Moves NAT gateways from offline nodes to other nodes. */
+    /** Moves NAT gateways off nodes that are offline or whose uplink has failed. */
     readonly MoveRouterExits: { readonly routers: readonly string[] }
   }
 }

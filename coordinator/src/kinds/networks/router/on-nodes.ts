@@ -11,7 +11,7 @@ import { nodesNeeding, routerItem } from '../network/routing.ts'
 export const onNodes: TrackedOnNodes<'router'> = {
   item: 'router',
   table: 'router',
-  dependsOn: ['floatingIp', 'loadBalancer', 'network', 'virtualMachine'],
+  dependsOn: ['floatingIp', 'loadBalancer', 'network', 'ovsBridge', 'virtualMachine'],
   nodesOf: (state, name) => nodesNeeding(state, { kind: 'router', name }),
   desired(state, name, node) {
     const router = state.table('router').get(name)

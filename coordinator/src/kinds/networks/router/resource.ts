@@ -8,6 +8,7 @@ import { defineResource, selectByTenant } from '../../kind.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { nodesNeeding } from '../network/routing.ts'
 import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
+import { gatewayFailure } from '../network/uplink.ts'
 
 const MOST_NETWORKS = 64
 /** For nodes that have not reported. */
@@ -64,11 +65,13 @@ function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
     const said = state.table('hostItem').get(assignmentRecordId(node, own))
     return said?.phase === 'Ready' ? [] : { node, message: said?.message }
   })
-  const isStranded = spec.exit !== undefined && status.exitNode === ''
+  const failure =
+    spec.exit && status.exitNode === ''
+      ? `no online node is connected to external network "${spec.exit.network}"`
+      : gatewayFailure(state, router)
   const problems = ill.map(({ message, node }) => `${node}: ${message || NOT_YET}`)
-  if (isStranded)
-    problems.unshift(`no online node is connected to external network "${spec.exit.network}"`)
-  const isNew = !isStranded && ill.every(({ message }) => !message)
+  if (failure) problems.unshift(failure)
+  const isNew = !failure && ill.every(({ message }) => !message)
   const phase = problems.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
   return { ...router, status: { ...status, phase, message: problems.join('; ') } }
 }
