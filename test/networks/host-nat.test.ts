@@ -16,7 +16,7 @@ import {
 } from '../../agent/src/networks/bridges/switch-fixture.ts'
 import { createNamespace, type Namespace } from '../../agent/src/networks/ovn/testing/namespaces.ts'
 import { type CreateDriver, type Runner, startRunner } from '../../agent/src/reconcile/index.ts'
-import { renderNatRules } from '../../cli/src/setup/host-nat.ts'
+import { renderNatRules } from '../../cli/src/servers/setup/host-nat.ts'
 
 const OUTSIDE = '192.0.2.1'
 const NODE = '192.0.2.11'

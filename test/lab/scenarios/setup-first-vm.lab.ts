@@ -1,6 +1,6 @@
 /** From one fresh server in a container to a command in a guest, which has outside access. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdir, symlink, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { installTools } from '../../suites/packages.ts'
@@ -81,4 +81,21 @@ it('keeps the guest from its node while a firewall is applied', async ({ annotat
     outside: `${WORKSTATION} 80`,
   })
   await annotate(`outside access returned after ${outageSeconds.toFixed(1)} s`)
+})
+
+it('replaces the NAT unit of release 0.4.0, which stopped with nftables', async () => {
+  const server = site.server('a')
+  const unit = join(server.root, 'etc/systemd/system/keelson-nat.service')
+  await copyFile(join(import.meta.dirname, 'testdata/keelson-nat-0.4.0.service'), unit)
+  await server.ok('systemctl reenable -q keelson-nat')
+  const linkIndex = (): Promise<string> => server.ok('ip -o link show keelson-nat | cut -d: -f1')
+  const before = await linkIndex()
+
+  await keelson('cluster upgrade')
+  await server.ok('systemctl start nftables; systemctl disable -q --now nftables')
+
+  expect(await linkIndex()).toBe(before)
+  await expect
+    .poll(() => keelson(`vm ssh web -- '! nc -w 10 ${WORKSTATION} 80 -e true || echo connected'`))
+    .toBe('connected\n')
 })

@@ -95,7 +95,7 @@ it('adds that server once the first cluster reaches it, and shields its subnet f
   expect((await site.run(add)).stderr).toContain('a: cannot reach b on tcp/7000')
   await b.ok('nft delete table inet lab')
   expect(await keelson(...add)).toBe('node/b is ready\n')
-  for (const before of ['true', 'systemctl restart keelson-nat'])
+  for (const before of ['true', 'nft flush ruleset; systemctl reload keelson-nat'])
     expect(await a.ok(`${before}; nft list ruleset`)).toContain('{ 192.0.2.0/24, 198.51.100.0/24 }')
   expect(await keelson(...add)).toBe('node/b is already set up\n')
 })

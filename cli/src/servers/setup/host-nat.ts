@@ -7,7 +7,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { HOST_NAT } from '@keelson/shared/node-items'
-import { readSystemdFile, writeRemoteFile } from '../ssh/index.ts'
+import { type NodeRepair, readSystemdFile, writeFiles } from '../host/index.ts'
 
 /** The bridge of the NAT uplink. */
 export const NAT_BRIDGE = 'br-nat'
@@ -19,6 +19,8 @@ export const NAT_PORT = HOST_NAT.bridgePort
 export const NAT_GATEWAY = HOST_NAT.address
 
 const UNIT_FILE = '/etc/systemd/system/keelson-nat.service'
+/** The unit of release 0.4.0 was wanted by other targets. */
+const UNIT_LINK = '/etc/systemd/system/sysinit.target.wants/keelson-nat.service'
 const RULES_FILE = HOST_NAT.rulesFile
 /** The list of the nodes' subnets in the rules. */
 const NODE_SUBNETS = /(?<=^\s*ip daddr \{)[^}]*(?=\} tcp dport \{ 2379)/m
@@ -60,17 +62,40 @@ table inet keelson-nat {
 `
 }
 
-/** Starts the link and its rules, now and at boot. Existing rules are kept. */
+/** Prepares NAT, which starts once the node has the NAT bridge. Existing rules are kept. */
 export async function installHostNat(
   host: RemoteHost,
   nodeSubnets: readonly string[],
 ): Promise<void> {
   const forwarding = await host.run(`[ -e ${RULES_FILE} ] || cat /proc/sys/net/ipv4/ip_forward`)
-  if (forwarding !== '')
-    await writeRemoteFile(host, RULES_FILE, renderNatRules(nodeSubnets, forwarding.trim() === '1'))
-  await writeRemoteFile(host, UNIT_FILE, await readSystemdFile('keelson-nat.service'))
-  await host.run(`chmod 644 ${UNIT_FILE}
-    systemctl enable -q --now keelson-nat || { journalctl -q -o cat -n 12 -u keelson-nat >&2; exit 1; }`)
+  if (forwarding !== '') {
+    await writeRules(host, renderNatRules(nodeSubnets, forwarding.trim() === '1'))
+  }
+  await installUnit(host)
+}
+
+/** The unit of release 0.4.0 deleted the link whenever nftables.service stopped. */
+export const natUnitRepair: NodeRepair = {
+  summary: 'make NAT independent of nftables.service',
+  // An older agent relies on the unit to set up the link.
+  when: 'after-agent',
+  async isNeeded(host) {
+    return (await host.run(`[ ! -e ${RULES_FILE} ] || [ -L ${UNIT_LINK} ] || echo outdated`)) !== ''
+  },
+  apply: installUnit,
+}
+
+/** Never stops the unit, so VMs keep their connections. */
+async function installUnit(host: RemoteHost): Promise<void> {
+  const content = await readSystemdFile('keelson-nat.service')
+  await writeFiles(host, [{ path: UNIT_FILE, content, mode: '644' }])
+  await host.run(`systemctl daemon-reload
+    systemctl start keelson-nat
+    systemctl reenable -q keelson-nat`)
+}
+
+function writeRules(host: RemoteHost, content: string): Promise<void> {
+  return writeFiles(host, [{ path: RULES_FILE, content, mode: '600' }])
 }
 
 /** Keeps VMs from the cluster's ports in further subnets. Does nothing on a node without NAT. */
@@ -89,7 +114,7 @@ export async function protectSubnets(host: RemoteHost, subnets: readonly string[
   )
   // The kernel comes first, so that the file always loads and an interrupted change is repeated.
   await host.run('PATH=$PATH:/usr/sbin nft -f -', { input: extended })
-  await writeRemoteFile(host, RULES_FILE, extended)
+  await writeRules(host, extended)
 }
 
 /** Removes the link and its rules, and turns forwarding off if only they needed it. */
