@@ -66,7 +66,7 @@ function gaveUp(state: StateView, subject: string): boolean {
 }
 
 /** Whether a volume wants more replicas than there are nodes left, and has one on each. */
-function lacksOnlyNodes({ hosts }: World, found: { readonly spec: object }): boolean {
+export function lacksOnlyNodes({ hosts }: World, found: { readonly spec: object }): boolean {
   if (!('replicas' in found.spec)) return false
   const { spec, status } = found as Volume
   const ready = status.replicas.filter((one) => isDiskful(one) && one.phase === 'Ready')
@@ -120,7 +120,7 @@ function checkVolume(volume: Volume, sizeBytes: number): string[] {
 }
 
 /** Every host has taken the same of a volume that was written all the time. */
-function checkMoments(world: World): string[] {
+export function checkMoments(world: World): string[] {
   const { snapshots } = world.coordinator()!().pipeline.state
   return [...snapshots.values()].flatMap(({ meta, status }) => {
     if (status.phase !== 'Ready' || !status.moment) return []

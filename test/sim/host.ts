@@ -1,6 +1,6 @@
 /** A simulated host: a real agent over a fake disk that outlives it. */
 
-import { type Session, startSession } from '@keelson/agent/connection/session'
+import { type Agent, createAgent } from '@keelson/agent/agent'
 import { createMemoryLedger, type Ledger } from '@keelson/agent/ledger'
 import { simulateBridges } from '@keelson/agent/networks/bridges'
 import { networkModule } from '@keelson/agent/networks/ovn'
@@ -16,13 +16,17 @@ import {
   writeFakeVolume,
 } from '@keelson/agent/storage/pools'
 import type { FakeTransferNetwork } from '@keelson/agent/storage/transfer'
-import { type Reconciler, startReconciler } from '@keelson/agent/storage/volumes'
 import type { Command } from '@keelson/coordinator/kinds'
 import { type Admission, enrollNodeCommand } from '@keelson/coordinator/kinds'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
 import type { Clock, Rng } from '@keelson/shared/runtime'
+import { findDevice } from './devices.ts'
+import { dataDrivers, SPARE_DISK_TOOLS, spareDiskInventory } from './drivers.ts'
+import type { Journal } from './journal.ts'
 import type { Network } from './network.ts'
+import type { PeerNetwork } from './vms/migration.ts'
+import { createVmNode, type VmNode } from './vms/node.ts'
 
 /** The data that a transfer must preserve, by uid, across all hosts. */
 export interface Originals {
@@ -43,7 +47,12 @@ export interface HostOptions {
   readonly replication: FakeReplicationNetwork
   readonly transfers: FakeTransferNetwork
   readonly originals: Originals
+  /** Whether the agent runs VMs, images and backups too. */
+  readonly hasAllDrivers: boolean
+  readonly peers: PeerNetwork
+  readonly journal: Journal
   readonly note: (what: string) => void
+  readonly report: (problem: string) => void
 }
 
 /** A host of a world. */
@@ -54,6 +63,15 @@ export interface SimulatedHost {
   readonly replicated: FakeReplicationNode
   /** Chance that a call to the disk fails, before or after its effect. */
   diskFaults: number
+  /** The longest time that a call to a pool takes. */
+  poolDelayMs: number
+  /** The pool has no space for volumes, snapshots or writes to unreplicated volumes. */
+  isPoolFull: boolean
+  readonly vms: VmNode
+  /** Whether its agent has a session and the latest desired state. */
+  isConnected(): boolean
+  /** Erases the system disk of a node that is off. The pools keep their data. */
+  eraseSystem(): void
   /** The command that lets the host in. */
   enrollment(admission: Admission): Command
   /** Starts the agent; nothing if it runs. */
@@ -75,8 +93,7 @@ export interface SimulatedHost {
 }
 
 interface Running {
-  readonly session: Session
-  readonly reconciler: Reconciler
+  agent?: Agent
   alive: boolean
 }
 
@@ -84,6 +101,7 @@ interface Running {
 export const DEVICES = ['eno1', 'eno2', 'eno3', 'eno4'] as const
 
 const DISK_BYTES = 2 ** 44
+const CALL_MS = 50
 const MARK = 'marked'
 
 /** A host without a running agent. */
@@ -92,7 +110,7 @@ export function createHost(options: HostOptions): SimulatedHost {
   const log = createLogger({ process: 'agent', level: 'silent' })
   const disk = createFakeDisk({ totalBytes: DISK_BYTES, supportsReflink: rng.next() < 0.5 })
   const replicated = options.replication.host(name, disk)
-  const ledger: Ledger = createMemoryLedger(name)
+  let ledger: Ledger = createMemoryLedger(name)
   const bridges = simulateBridges(DEVICES)
   /** Volumes somebody wrote to, by uid. */
   const marked = new Set<string>()
@@ -108,6 +126,21 @@ export function createHost(options: HostOptions): SimulatedHost {
     disk,
     replicated,
     diskFaults: 0,
+    poolDelayMs: CALL_MS,
+    isPoolFull: false,
+    vms: createVmNode({
+      ...options,
+      replicated,
+      bootId: () => `${name}-${boots}`,
+      findDevice: (volume) => findDevice(host, volume),
+    }),
+    isConnected: () => running?.agent?.cluster.isHeard() ?? false,
+    eraseSystem() {
+      ledger = createMemoryLedger(name)
+      disk.prepared.clear()
+      disk.replication?.clear()
+      host.vms.erase()
+    },
     enrollment: (admission) =>
       enrollNodeCommand(admission, {
         node: name,
@@ -118,8 +151,20 @@ export function createHost(options: HostOptions): SimulatedHost {
       }),
     start() {
       if (running || isDestroyed) return
-      const own: Running = { alive: true } as Running
-      const driver = createFakeStorage({ disk, clock, beforeCall: fault, afterCall })
+      const own: Running = { alive: true }
+      const driver = createFakeStorage({ disk, clock, beforeCall, afterCall })
+      async function beforeCall({ method, uid }: FakeCall): Promise<void> {
+        await fault(host.poolDelayMs)
+        if (!host.isPoolFull) return
+
+        const isNewVolume = method === 'ensureVolume' && volumes().every((one) => one.uid !== uid)
+        if (isNewVolume || method === 'createSnapshot')
+          throw new KeelsonError('RESOURCE_EXHAUSTED', 'the pool is full')
+      }
+      const listPool: typeof driver.listPool = async (pool, call) => {
+        const found = await driver.listPool(pool, call)
+        return host.isPoolFull ? { ...found, state: { ...found.state, freeBytes: 0 } } : found
+      }
       function afterCall({ method, uid }: FakeCall): Promise<void> {
         if (method === 'createSnapshot' && !taken.has(uid))
           for (const pool of disk.pools.values()) {
@@ -138,85 +183,83 @@ export function createHost(options: HostOptions): SimulatedHost {
         return fault()
       }
       const replication = replicated.createDriver({
-        onChange: () => own.alive && own.reconciler?.replan(),
-        beforeCall: fault,
-        afterCall: fault,
+        onChange: () => own.alive && own.agent?.replan(),
+        beforeCall: () => fault(),
+        afterCall: () => fault(),
       })
-      async function fault(): Promise<void> {
-        await new Promise<void>((resolve) => clock.after(rng.next() * 50, resolve))
+      async function fault(delayMs = CALL_MS): Promise<void> {
+        await new Promise<void>((resolve) => clock.after(rng.next() * delayMs, resolve))
         if (!own.alive) throw new KeelsonError('CANCELLED', 'the agent is dead')
         if (rng.next() < host.diskFaults)
           throw new KeelsonError('UNAVAILABLE', 'simulated failure of the disk')
       }
-      const reconciler = startReconciler({
-        driver,
+      const address = `198.18.0.${name.slice(1)}`
+      const inventory = options.hasAllDrivers ? spareDiskInventory(name) : undefined
+      own.agent = createAgent({
+        node: name,
+        facts: {
+          agentVersion: 'sim',
+          capabilities: ['file', 'drbd', 'kvm', ...host.vms.capabilities],
+          bootId: `${name}-${boots}`,
+          os: 'simulated',
+          simulated: true,
+          cpuCount: 8,
+          memoryBytes: 2 ** 36,
+          replication: { address, ...replication.abilities },
+          transferAddress: address,
+        },
+        ledger: {
+          ...ledger,
+          async recordMade(items) {
+            await fault()
+            await ledger.recordMade(items)
+            await fault()
+          },
+        },
+        driver: { ...driver, listPool },
         replication,
         transfers: options.transfers.transport(name, disk),
-        itemDrivers: [() => bridges, networkModule.simulated!({ node: name, links: DEVICES })],
+        itemDrivers: [
+          () => bridges,
+          networkModule.simulated!({ node: name, links: DEVICES }),
+          ...(options.hasAllDrivers
+            ? [host.vms.driver(() => own.alive), ...dataDrivers(host, options.journal)]
+            : []),
+        ],
+        disks: inventory && SPARE_DISK_TOOLS,
         abilities: { replication: true, poolKinds: new Set(['FILE', 'FILE_THIN']) },
-        desired: () => ledger.current(),
-        async recordMade(items) {
-          await fault()
-          await ledger.recordMade(items)
-          await fault()
-        },
-        clock,
-        rng,
-        log,
-        onChange: () => own.session?.poke(),
-      })
-      const session = startSession({
         transport: network.transport(name),
+        inventory: () => ({
+          current: () => inventory,
+          readings: () => undefined,
+          stop: async () => undefined,
+        }),
         clock,
         rng,
         log,
-        content: {
-          hello: () => ({
-            node: name,
-            agentVersion: 'sim',
-            ledgerGeneration: ledger.current()?.generation ?? 0,
-            clusterId: ledger.current()?.clusterId ?? '',
-            capabilities: ['file', 'drbd', 'kvm'],
-            bootId: `${name}-${boots}`,
-            os: 'simulated',
-            simulated: true,
-            cpuCount: 8,
-            memoryBytes: 2 ** 36,
-            replication: { address: `198.18.0.${name.slice(1)}`, ...replication.abilities },
-            transferAddress: `198.18.0.${name.slice(1)}`,
-            itemKinds: reconciler.itemKinds(),
-          }),
-          ledgerGeneration: () => ledger.current()?.generation ?? 0,
-          async store(desired) {
-            await ledger.store(desired)
-            reconciler.trigger()
-          },
-          sections: () => [],
-          freshMetrics: () => undefined,
-          observed: () => reconciler.observed(),
-        },
       })
-      running = Object.assign(own, { session, reconciler })
+      running = own
       note(`agent of ${name} runs`)
     },
     crash() {
       if (!running) return
       running.alive = false
-      running.session.stop()
-      void running.reconciler.stop()
+      void running.agent?.stop()
       running = undefined
       network.disconnect(name)
-      mark()
+      if (!options.hasAllDrivers) mark()
       note(`agent of ${name} crashed`)
     },
     destroy() {
       host.crash()
+      host.vms.powerOff()
       replicated.powerOff()
       isDestroyed = true
       note(`${name} is destroyed`)
     },
     reboot() {
       host.crash()
+      host.vms.powerOff()
       replicated.powerOff()
       rebootFakeDisk(disk)
       replicated.powerOn()
@@ -229,10 +272,7 @@ export function createHost(options: HostOptions): SimulatedHost {
         bridge ? [[bridge.name, ...bridge.ports.map((port) => port.name)].join(' ')] : [],
       )
     },
-    story: () =>
-      running
-        ? JSON.stringify({ ...running.session.status(), ...running.reconciler.status() })
-        : 'the agent does not run',
+    story: () => (running ? JSON.stringify(running.agent?.status()) : 'the agent does not run'),
     loseSnapshot() {
       const found = [...disk.pools.values()].flatMap((pool) =>
         [...pool.snapshots.keys()].map((uid) => ({ pool, uid })),

@@ -73,7 +73,8 @@ function volumeOf(machine: string): string {
   return `${machine}-root`
 }
 
-function specOf(memoryBytes: number, replicas: number): VirtualMachineSpec {
+/** A VM with one new disk, "NAME-root". */
+export function specOf(memoryBytes: number, replicas: number): VirtualMachineSpec {
   const volume = { storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
   const newVolume = { name: '', keep: false, spec: { sizeBytes: GIB, replicas, ...volume } }
   return {

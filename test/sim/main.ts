@@ -1,11 +1,19 @@
-/** `make sim`: many seeds, or one with its story. */
+/** `make sim`: many seeds, or one with its history. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { simulate } from './simulate.ts'
+import { OPERATIONS } from './overlapping/operations.ts'
+import { simulateOverlapping } from './overlapping/simulate.ts'
+import { simulate, type Verdict } from './simulate.ts'
+
+const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => Promise<Verdict>>> = {
+  overlapping: simulateOverlapping,
+  sequential: simulate,
+}
 
 const { values } = parseArgs({
   options: {
+    mix: { type: 'string', default: 'overlapping' },
     seed: { type: 'string' },
     seeds: { type: 'string', default: '100' },
     'fault-seconds': { type: 'string', default: '120' },
@@ -16,40 +24,40 @@ const { values } = parseArgs({
     traces: { type: 'string' },
   },
 })
+const runSeed = MIXES[values.mix]
+if (!runSeed) throw new Error(`unknown mix "${values.mix}": use ${Object.keys(MIXES).join(' or ')}`)
+
 const faultSeconds = Number(values['fault-seconds'])
-const one = values.seed !== undefined
-const first = Number(values.seed ?? values.from)
-const count = one ? 1 : Number(values.seeds)
 const seeds =
-  values.only?.split(',').map(Number) ?? Array.from({ length: count }, (_, index) => first + index)
-let failed = 0
-let acknowledged = 0
-let crashes = 0
-let losses = 0
-let deadNodes = 0
+  (values.seed ?? values.only)?.split(',').map(Number) ??
+  Array.from({ length: Number(values.seeds) }, (_, index) => Number(values.from) + index)
+const print = (line: string): boolean => process.stdout.write(`${line}\n`)
+
+const neverStarted = new Set(Object.keys(OPERATIONS))
+const failed: number[] = []
 let writes = 0
 for (const seed of seeds) {
-  const verdict = await simulate(seed, faultSeconds * 1_000)
-  acknowledged += verdict.acknowledged
-  crashes += verdict.crashes
-  if (verdict.deadNode) deadNodes++
-  losses += verdict.losses
+  const verdict = await runSeed(seed, faultSeconds * 1_000)
   writes += verdict.writes
-  if (seed % 50 === 0 && !one) process.stderr.write(`reached seed ${seed}\n`)
-  if (verdict.problems.length === 0 && !one) continue
-  if (one) for (const line of verdict.trace) process.stdout.write(`${line}\n`)
-  for (const problem of verdict.problems) process.stdout.write(`  PROBLEM ${problem}\n`)
+  for (const kind of verdict.operations) neverStarted.delete(kind)
+
+  if (values.seed !== undefined) print(verdict.trace.join('\n'))
+  else if (seed % 50 === 0) process.stderr.write(`reached seed ${seed}\n`)
   if (verdict.problems.length === 0) continue
-  failed++
+
+  failed.push(seed)
+  for (const problem of verdict.problems) print(`seed ${seed}: ${problem}`)
   if (values.traces) {
     mkdirSync(values.traces, { recursive: true })
     writeFileSync(join(values.traces, `${seed}.txt`), verdict.trace.join('\n'))
   }
-  process.stdout.write(
-    `seed ${seed} fails; see it again with: make sim SEED=${seed} FAULT_SECONDS=${faultSeconds}\n`,
-  )
 }
-process.stdout.write(
-  `simulated ${seeds.length} seeds: ${acknowledged} acknowledged creations, ${crashes} coordinator crashes, ${deadNodes} destroyed nodes, ${writes} acknowledged writes, ${losses} lost snapshots, ${failed} failed\n`,
-)
-process.exitCode = failed === 0 ? 0 : 1
+
+print(`simulated ${seeds.length} seeds: ${writes} acknowledged writes, ${failed.length} failed`)
+if (neverStarted.size > 0) print(`operations that no seed started: ${[...neverStarted].join(', ')}`)
+if (failed.length > 0) {
+  print(
+    `to see a history: make sim MIX=${values.mix} FAULT_SECONDS=${faultSeconds} SEED=${failed[0]}`,
+  )
+  process.exitCode = 1
+}

@@ -24,6 +24,11 @@ export interface Network {
   delayMs: number
   /** Hosts that cannot reach the coordinator. */
   readonly cut: Set<string>
+  /** Nodes whose messages are lost without an error, and nodes that receive none. */
+  readonly mute: Set<string>
+  readonly deaf: Set<string>
+  /** The additional delay of a node's messages to the coordinator, in milliseconds. */
+  readonly reportDelays: Map<string, number>
   /** Ends connections: of one host, or all of them. */
   disconnect(node?: string): void
 }
@@ -40,6 +45,9 @@ export function createNetwork(options: NetworkOptions): Network {
   const network: Network = {
     delayMs: 5,
     cut: new Set(),
+    mute: new Set(),
+    deaf: new Set(),
+    reportDelays: new Map(),
     disconnect(node) {
       for (const connection of [...connections])
         if (node === undefined || connection.node === node)
@@ -52,7 +60,7 @@ export function createNetwork(options: NetworkOptions): Network {
     await pause()
     signal.throwIfAborted()
     const current = options.coordinator()
-    if (network.cut.has(node) || !current)
+    if ([network.cut, network.mute, network.deaf].some((nodes) => nodes.has(node)) || !current)
       throw new KeelsonError('UNAVAILABLE', 'no coordinator answers')
     const { dispatcher } = current()
     const down = createQueue<CoordinatorMessage>()
@@ -67,13 +75,16 @@ export function createNetwork(options: NetworkOptions): Network {
     }
     connections.add(connection)
     const toAgent = createLane(clock, () => rng.next() * network.delayMs)
-    const toCoordinator = createLane(clock, () => rng.next() * network.delayMs)
+    const toCoordinator = createLane(
+      clock,
+      () => rng.next() * network.delayMs + (network.reportDelays.get(node) ?? 0),
+    )
     session = dispatcher.accept({
       node,
       address: `${node}:1`,
       offer(message) {
         if (!connections.has(connection)) return false
-        toAgent(() => down.push(copyOf(message)))
+        if (!network.deaf.has(node)) toAgent(() => down.push(copyOf(message)))
         return true
       },
       close: (error) => connection.end(error),
@@ -84,6 +95,7 @@ export function createNetwork(options: NetworkOptions): Network {
       async send(message) {
         if (!connections.has(connection))
           throw new KeelsonError('UNAVAILABLE', 'the connection is gone')
+        if (network.mute.has(node)) return
         const copy = copyOf(message)
         toCoordinator(() => connections.has(connection) && receive(copy))
       },

@@ -1,36 +1,27 @@
-/** One run: a world, clients, faults, healing, and the verdict. */
+/** One seed with sequential faults: clients create, change and delete many resources. */
 
-import {
-  createJoinTokenCommand,
-  createPoolCommand,
-  createSnapshotCommand,
-} from '@keelson/coordinator/kinds'
+import { createSnapshotCommand } from '@keelson/coordinator/kinds'
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkBridges } from './bridges.ts'
 import { checkLosses, checkWorld } from './checks.ts'
 import { runEngine } from './engine.ts'
 import { confirmOff, heal, type Loss, loseSnapshots, runFaults } from './faults.ts'
-import { TOKEN_HASH, TOKEN_ID } from './host.ts'
 import { runUntilIdle } from './idle.ts'
 import { deleteLostNode, destroyNode } from './node-loss.ts'
 import { checkRecovery, watchReplicaRemovals } from './node-loss-checks.ts'
 import { type Expectations, request } from './request.ts'
+import { setUpWorld } from './set-up.ts'
 import { createUsers } from './users.ts'
 import { runClient } from './workload.ts'
 import { createWorld, type World } from './world.ts'
 
 /** What a run found. */
 export interface Verdict {
-  readonly seed: number
   readonly problems: readonly string[]
   readonly trace: readonly string[]
-  readonly acknowledged: number
-  readonly crashes: number
-  /** The node that never returned, if any. */
-  readonly deadNode: string | undefined
-  /** Snapshots that were lost on purpose. */
-  readonly losses: number
-  /** Writes to replicated volumes. */
+  /** The kinds of the operations that started. */
+  readonly operations: readonly string[]
+  /** The number of acknowledged writes. */
   readonly writes: number
 }
 
@@ -101,19 +92,15 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
     problems.push(...checkLosses(world, losses))
   }
   ending.abort(new KeelsonError('CANCELLED', 'the end'))
-  const { incarnation } = world
+  const operations = [...(world.state()?.operations.values() ?? [])].map(({ kind }) => kind)
   const trace = world.history()
   const end = world.close()
   await world.clock.run(10_000)
   await end
   return {
-    seed,
     problems,
     trace,
-    acknowledged: expectations.size,
-    deadNode,
-    crashes: incarnation,
-    losses: losses.length,
+    operations,
     writes: users.acknowledged(),
   }
 }
@@ -165,33 +152,4 @@ async function loseEverywhere(
   heal(world).catch(fail)
   await runUntilIdle(world, LOSS_MS, () => checkLosses(world, losses))
   return losses
-}
-
-async function setUpWorld(world: World): Promise<void> {
-  await world.startCoordinator()
-  await request(world, ({ admission }) =>
-    createJoinTokenCommand(
-      admission,
-      'user/sim',
-      { id: TOKEN_ID, secretHash: TOKEN_HASH },
-      { validForMs: 3_600_000, uses: 0, node: '' },
-    ),
-  )
-  // Short enough that nodes which return after a minute have been replaced too.
-  const settings = { healAfterMs: 15_000, healMaximumOfflinePercent: 50 }
-  await request(world, ({ admission }) =>
-    admission.plain('UpdateReplicationSettings', 'user/sim', { settings }),
-  )
-  for (const host of world.hosts) {
-    await request(world, ({ admission }) => host.enrollment(admission))
-    host.start()
-    await request(world, ({ admission }) =>
-      createPoolCommand(
-        admission,
-        'user/sim',
-        { name: 'local', labels: {}, dryRun: false },
-        { node: host.name, kind: 'FILE_THIN', path: '/pool', overcommitPercent: 1000 },
-      ),
-    )
-  }
 }

@@ -11,6 +11,8 @@ export interface VirtualClock extends Clock {
   run(durationMs: number): Promise<void>
   /** Lets everything that is ready happen, without any time passing. */
   settle(): Promise<void>
+  /** Runs a check after each timer, once all that it set off has happened. */
+  afterEachStep(check: () => void): void
 }
 
 interface Entry {
@@ -25,6 +27,7 @@ export function createVirtualClock(startMs: number): VirtualClock {
   const heap: Entry[] = []
   let now = startMs
   let order = 0
+  const checks: (() => void)[] = []
 
   /** Microtasks all run before the next macrotask; no simulated part waits for real I/O. */
   const settle = () => new Promise<void>((resolve) => setImmediate(resolve))
@@ -32,6 +35,7 @@ export function createVirtualClock(startMs: number): VirtualClock {
   return {
     now: () => now,
     settle,
+    afterEachStep: (check) => checks.push(check),
     after(delayMs, callback) {
       const at = now + Math.max(0, Math.ceil(delayMs))
       const entry: Entry = { at, order: order++, callback, cancelled: false }
@@ -52,6 +56,7 @@ export function createVirtualClock(startMs: number): VirtualClock {
         entry.callback()
         // From within a microtask, the next tick comes once no other microtask is left.
         await new Promise(process.nextTick)
+        for (const check of checks) check()
       }
       now = end
     },

@@ -150,7 +150,8 @@ async function tendReplicas(world: World, volume: string): Promise<void> {
   })
 }
 
-const NO_LIMITS = {
+/** The limits of a rebalance that may do everything at once. */
+export const NO_LIMITS = {
   movesPerNode: 0,
   movesPerDomain: 0,
   failureDomain: '',

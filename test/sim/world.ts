@@ -11,18 +11,27 @@ import {
 import { createFakeTransferNetwork } from '@keelson/agent/storage/transfer'
 import type { CurrentTerm } from '@keelson/coordinator/api'
 import type { StateView } from '@keelson/coordinator/state'
-import { createMemoryDisk, type MemoryDisk, openMemoryStore } from '@keelson/coordinator/store'
+import {
+  createMemoryDisk,
+  type MemoryDisk,
+  openMemoryStore,
+  type Transaction,
+} from '@keelson/coordinator/store'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
+import type { Volume } from '@keelson/shared/model'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
 import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/server/terms.ts'
 import { createHost, type Originals, type SimulatedHost } from './host.ts'
+import { createJournal, type Journal } from './journal.ts'
 import { createNetwork, type Network } from './network.ts'
 import { createVirtualClock, type VirtualClock } from './virtual-clock.ts'
+import { createPeerNetwork } from './vms/migration.ts'
 
 /** A world and the hands that change it. */
 export interface World {
   readonly rng: Rng
+  readonly drbd: 8 | 9
   /** Every tenth seed sits out idle time too, in which a late timer could do harm. */
   readonly waitsInFull: boolean
   readonly clock: VirtualClock
@@ -45,15 +54,33 @@ export interface World {
   crashCoordinator(): void
   /** Chance that a transaction hits a store that fails before or after it became durable. */
   storeFaults: number
+  /** The longest time that a commit takes. */
+  storeDelayMs: number
+  readonly journal: Journal
+  /** The violations so far, each once. */
+  readonly problems: ReadonlySet<string>
+  report(problem: string): void
+  /** Calls back with each version of a volume's record that becomes durable. */
+  onVolumeChange(listener: (volume: Volume) => void): void
   note(what: string): void
   /** Ends everything. */
   close(): Promise<void>
 }
 
+/** What a seed does not decide. */
+export interface WorldOptions {
+  /** Default: three to six. They are named n1, n2 and so on. */
+  readonly nodes?: number
+  /** Default: DRBD 9 in three worlds of four. */
+  readonly drbd?: 8 | 9
+  /** Whether agents run VMs, images and backups too. */
+  readonly hasAllDrivers?: boolean
+}
+
 const START_MS = Date.UTC(2030, 0, 1)
 
 /** Builds the world of a seed; nothing runs yet. */
-export function createWorld(seed: number): World {
+export function createWorld(seed: number, options: WorldOptions = {}): World {
   const rng = seededRng(seed)
   const clock = createVirtualClock(START_MS)
   const disk = createMemoryDisk()
@@ -64,7 +91,8 @@ export function createWorld(seed: number): World {
   const network = createNetwork({ clock, rng, coordinator: () => terms?.current })
 
   // Some clusters have only what comes with Linux: two replicas, and no majorities.
-  const moduleVersion = rng.next() < 0.25 ? '8.4.11' : '9.2.19'
+  const drbd = options.drbd ?? (rng.next() < 0.25 ? 8 : 9)
+  const moduleVersion = drbd === 8 ? '8.4.11' : '9.2.19'
   const replication = createFakeReplicationNetwork({ clock, rng, moduleVersion })
 
   const storeFault = () =>
@@ -72,24 +100,44 @@ export function createWorld(seed: number): World {
       ? new KeelsonError('UNAVAILABLE', 'simulated failure of the store')
       : undefined
 
+  const problems = new Set<string>()
+  function report(problem: string): void {
+    if (!problems.has(problem)) world.note(`PROBLEM ${problem}`)
+    problems.add(problem)
+  }
+
+  const volumeListeners: ((volume: Volume) => void)[] = []
+  /** Reads the store instead of the feed, which misses what a crashed coordinator committed. */
+  function afterCommit({ operations }: Transaction): KeelsonError | undefined {
+    for (const operation of operations) {
+      if (operation.type !== 'put') continue
+      const { key, value } = operation
+
+      if (key.startsWith('event/')) {
+        const { message, reason, subject } = JSON.parse(value).r
+        world.note(`  ${reason} ${subject}: ${message}`)
+      } else if (key.startsWith('volume/')) {
+        for (const listener of volumeListeners) listener(JSON.parse(value).r)
+      }
+    }
+    return storeFault()
+  }
+
   const world: World = {
+    drbd,
+    problems,
+    report,
+    journal: createJournal(report),
+    onVolumeChange: (listener) => volumeListeners.push(listener),
+    storeDelayMs: 2,
     rng,
     waitsInFull: seed % 10 === 0,
     clock,
     network,
     replication,
     disk,
-    history() {
-      const events = [...(world.state()?.events.values() ?? [])].map(
-        ({ message, reason, subject, time }) => ({
-          time,
-          text: `  ${reason} ${subject}: ${message}`,
-        }),
-      )
-      return [...notes, ...events]
-        .sort((a, b) => a.time - b.time)
-        .map(({ text, time }) => `${String(time - START_MS).padStart(8)} ms  ${text}`)
-    },
+    history: () =>
+      notes.map(({ text, time }) => `${String(time - START_MS).padStart(8)} ms  ${text}`),
     hosts: [],
     storeFaults: 0,
     get incarnation() {
@@ -116,8 +164,8 @@ export function createWorld(seed: number): World {
         checked: true,
         openStore: async () => ({
           store: openMemoryStore(disk, {
-            faults: { beforeCommit: storeFault, afterCommit: storeFault },
-            delay: { clock, delayMs: () => rng.next() * 2 },
+            faults: { beforeCommit: storeFault, afterCommit },
+            delay: { clock, delayMs: () => rng.next() * world.storeDelayMs },
           }),
         }),
         createAuthority: async () => ({ certificatePem: 'simulated', privateKeyPem: 'simulated' }),
@@ -144,7 +192,8 @@ export function createWorld(seed: number): World {
   }
   const transfers = createFakeTransferNetwork(clock, 2 ** 32)
   const originals: Originals = { volumes: new Map(), snapshots: new Map() }
-  const count = 3 + Math.floor(rng.next() * 4)
+  const peers = createPeerNetwork(clock, rng, replication.isLinked)
+  const count = options.nodes ?? 3 + Math.floor(rng.next() * 4)
   const hosts = Array.from({ length: count }, (_, index) =>
     createHost({
       name: `n${index + 1}`,
@@ -155,7 +204,11 @@ export function createWorld(seed: number): World {
       transfers,
       originals,
       replication,
+      peers,
+      hasAllDrivers: options.hasAllDrivers ?? false,
+      journal: world.journal,
       note: world.note,
+      report,
     }),
   )
   return Object.assign(world, { hosts })

@@ -107,7 +107,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
       'agent',
     ]),
     script('chaos', 'node test/chaos/main.ts --minutes 1 --seed 1', ['chaos', 'coordinator']),
-    script('simulation', 'node test/sim/main.ts --seeds 20', [
+    script('simulation', 'node test/sim/main.ts --mix sequential --seeds 20', [
       'simulation',
       'coordinator',
       'agent',

@@ -4,17 +4,20 @@
  */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import type { FakeDisk } from '../../pools/index.ts'
+import type { FakeContent, FakeDisk } from '../../pools/index.ts'
 import type { ReplicationDriver, ResourceState } from '../driver.ts'
 import { profileOf } from '../versions.ts'
 import { createFakeDriver, type FakeReplicationOptions, listFakeResources } from './driver.ts'
 import {
+  attachedMetadataOf,
   connectedTo,
   type Fabric,
   type FakeKernel,
   getReplicaGroup,
+  ioSuspendReasons,
   isUpToDate,
   type Member,
+  type ReplicaGroup,
 } from './replica-group.ts'
 import { nodePairKey, removeMember, settleReplicaGroup } from './settle.ts'
 import { write } from './writes.ts'
@@ -40,6 +43,27 @@ export interface FakeReplicationNetwork {
   setLink(a: string, b: string, connected: boolean): void
   /** Cuts all links of a node at once. Quorum may outlast cutting them one by one. */
   isolate(node: string): void
+  /**
+   * Drops the packets in one direction: writes hang while both nodes still show the connection.
+   * The caller ends this by cutting the link, as DRBD's ping timeout would.
+   */
+  dropPackets(from: string, to: string): void
+  /** Whether packets pass in both directions. */
+  isLinked(a: string, b: string): boolean
+}
+
+/** A DRBD device as its consumer sees it. */
+export interface FakeDrbdDevice {
+  readonly uid: string
+  sizeBytes(): number
+  /** Whether it can be opened for writing. */
+  isWritable(): boolean
+  /** Whether a write would complete now. */
+  acceptsWrites(): boolean
+  /** Undefined while no up-to-date data is reachable. */
+  content(): FakeContent | undefined
+  write(offsetBytes: number, text: string): Promise<void>
+  setOpen(isOpen: boolean): void
 }
 
 /** One node's in-kernel replication state, which outlives the agent. */
@@ -61,6 +85,8 @@ export interface FakeReplicationNode {
   list(): readonly ResourceState[]
   /** Keeps the device in use, or lets go of it. */
   setOpen(uid: string, open: boolean): void
+  /** The device of the resource with this name, if the resource is up. */
+  findDevice(name: string): FakeDrbdDevice | undefined
 }
 
 const TOOLS_VERSION = '9.34.0'
@@ -80,6 +106,7 @@ export function createFakeReplicationNetwork(
     kernels: new Map(),
     groups: new Map(),
     cuts: new Set(),
+    lossy: new Set(),
   }
   return {
     host(node, disk) {
@@ -97,7 +124,13 @@ export function createFakeReplicationNetwork(
       for (const group of [...fabric.groups.values()])
         if (group.members.has(node)) settleReplicaGroup(fabric, group)
     },
+    dropPackets: (from, to) => fabric.lossy.add(`${from}>${to}`),
+    isLinked: (a, b) =>
+      !fabric.cuts.has(nodePairKey(a, b)) &&
+      !fabric.lossy.has(`${a}>${b}`) &&
+      !fabric.lossy.has(`${b}>${a}`),
     setLink(a, b, connected) {
+      if (!connected) for (const path of [`${a}>${b}`, `${b}>${a}`]) fabric.lossy.delete(path)
       if (connected) fabric.cuts.delete(nodePairKey(a, b))
       else fabric.cuts.add(nodePairKey(a, b))
       for (const group of [...fabric.groups.values()])
@@ -150,6 +183,36 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
       const member = memberOf(uid)
       member.open = open
       member.failsIo &&= open
+    },
+    findDevice(name) {
+      for (const group of fabric.groups.values()) {
+        const member = group.members.get(kernel.node)
+        if (member?.config.name === name) return deviceOf(fabric, group, member)
+      }
+      return undefined
+    },
+  }
+}
+
+function deviceOf(fabric: Fabric, group: ReplicaGroup, member: Member): FakeDrbdDevice {
+  const isWritable = (): boolean =>
+    member.primary && group.members.get(member.kernel.node) === member
+
+  return {
+    uid: group.uid,
+    sizeBytes: () => attachedMetadataOf(member)?.sizeBytes ?? member.sizeBytes,
+    isWritable,
+    acceptsWrites: () =>
+      isWritable() && member.quorum && ioSuspendReasons(group, member).length === 0,
+    content: () => [member, ...connectedTo(group, member)].find(isUpToDate)?.volume?.content,
+    async write(offset, text) {
+      if (!isWritable()) throw new KeelsonError('UNAVAILABLE', 'input/output error')
+      const item = { primary: member, offset, text }
+      await write(fabric, group, item, () => settleReplicaGroup(fabric, group))
+    },
+    setOpen(isOpen) {
+      member.open = isOpen
+      member.failsIo &&= isOpen
     },
   }
 }

@@ -20,6 +20,8 @@ export interface Fabric {
   readonly groups: Map<string, ReplicaGroup>
   /** Pairs of nodes that are partitioned from each other. */
   readonly cuts: Set<string>
+  /** Directions, as "from>to", in which packets are lost without either node knowing yet. */
+  readonly lossy: Set<string>
   writes: number
 }
 

@@ -105,11 +105,13 @@ function send(fabric: Fabric, group: ReplicaGroup, item: PendingWrite, again: ()
     const peer = peerOf(link, primary)
     item.waiting.add(peer)
     // Every message is lost with its connection.
-    const travel = (arrive: () => void) =>
+    const travel = (from: Member, to: Member, arrive: () => void): void => {
+      if (fabric.lossy.has(`${nodeOf(from)}>${nodeOf(to)}`)) return
       fabric.clock.after(link.travelMs, () => group.links.has(link) && arrive())
-    travel(() => {
+    }
+    travel(primary, peer, () => {
       apply(item, peer)
-      travel(() => {
+      travel(peer, primary, () => {
         if (!item.waiting.delete(peer)) return
         item.done.add(peer)
         again()

@@ -1,0 +1,118 @@
+/** The administrator of a simulated cluster. Its calls complete only while the clock runs. */
+import {
+  type Admission,
+  type Command,
+  type CommandFields,
+  createVirtualMachineCommand,
+  createVolumeCommand,
+  decide,
+} from '@keelson/coordinator/kinds'
+import type { StateView } from '@keelson/coordinator/state'
+import { KeelsonError } from '@keelson/shared/errors'
+import { storageNameOf } from '@keelson/shared/model'
+import { sleep } from '@keelson/shared/runtime'
+import { trackConsent } from './consent.ts'
+import { specOf } from './machines.ts'
+import type { Mounts } from './mounts.ts'
+import type { World } from './world.ts'
+
+/** The refusal; undefined if the command was accepted. */
+export type Answer = Promise<KeelsonError | undefined>
+
+/** Where a new volume goes. */
+export interface VolumeLayout {
+  readonly replicas: number
+  /** Default: the scheduler chooses. */
+  readonly nodes?: readonly string[]
+  readonly tenant?: string
+}
+
+/** Each call is repeated until a coordinator answers. */
+export interface Admin {
+  /** `AttachVolume` also starts an application that writes on that node whenever it can. */
+  send<T extends Command['type']>(type: T, fields: CommandFields<T>): Answer
+  /** For commands that need an admission function. */
+  sendCommand(build: (admission: Admission) => Command): Answer
+  createVolume(name: string, layout: VolumeLayout): Answer
+  /** Creates a running VM with the volume "NAME-root". */
+  createVm(name: string, replicas: number): Answer
+  /** Resolves when the next command is accepted. */
+  nextCommand(): Promise<void>
+}
+
+/** The actor of all commands. */
+export const ACTOR = 'user/sim'
+/** The size of new volumes, and the memory of new VMs. */
+export const GIB = 2 ** 30
+const RETRY_MS = 500
+
+/** Creates the administrator, whose commands are the only source of consent to data loss. */
+export function createAdmin(world: World, mounts: Mounts): Admin {
+  const recordConsent = trackConsent(world)
+  let next = Promise.withResolvers<void>()
+
+  function updateMounts(state: StateView, command: Command): void {
+    if (command.type !== 'AttachVolume' && command.type !== 'MigrateVolume') return
+    const device = storageNameOf(state.volumes.get(command.volume)!)
+
+    // An offline migration requires that nothing has the device open.
+    if (command.type === 'MigrateVolume') mounts.remove(device)
+    else if (state.nodeIndex.vmsOf(command.volume).size === 0) mounts.add(command.node, device)
+  }
+
+  async function submit(build: (admission: Admission) => Command): Promise<void> {
+    const term = world.coordinator()?.()
+    if (!term) throw new KeelsonError('UNAVAILABLE', 'no coordinator runs')
+
+    // A command can take effect although its response is lost, so it counts from its decision.
+    const { state } = term.pipeline
+    const command = build(term.admission)
+    const decision = decide(state, command)
+    if (!command.dryRun) {
+      const { stamp: _, type, ...fields } = command
+      world.note(`ADMIN ${type} ${JSON.stringify(fields).slice(0, 120)}`)
+      recordConsent(state, command, decision)
+      updateMounts(state, command)
+      next.resolve()
+      next = Promise.withResolvers()
+    }
+
+    await term.pipeline.submit(command)
+  }
+
+  async function sendCommand(build: (admission: Admission) => Command): Answer {
+    for (;;) {
+      try {
+        await submit(build)
+        return undefined
+      } catch (error) {
+        if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
+        if (error.code !== 'UNAVAILABLE') return error
+      }
+      await sleep(world.clock, RETRY_MS)
+    }
+  }
+
+  return {
+    sendCommand,
+    nextCommand: () => next.promise,
+    send: (type, fields) => sendCommand((admission) => admission.plain(type, ACTOR, fields)),
+    createVolume(name, { nodes = [], replicas, tenant = '' }) {
+      const named = { name, labels: {}, dryRun: false, tenant }
+      const spec = {
+        sizeBytes: GIB,
+        replicas,
+        nodes,
+        storageClass: '',
+        pool: '',
+        sourceSnapshot: '',
+      }
+      return sendCommand((admission) => createVolumeCommand(admission, ACTOR, named, spec))
+    },
+    createVm(name, replicas) {
+      const named = { name, labels: {}, dryRun: false }
+      const spec = specOf(GIB, replicas)
+      return sendCommand((admission) => createVirtualMachineCommand(admission, ACTOR, named, spec))
+    },
+  }
+}

@@ -1,0 +1,57 @@
+/** The work that is left to clients and to the administrator once no further faults occur. */
+import { nodeLossImpact } from '../../../coordinator/src/kinds/cluster/node/remove-lost.ts'
+import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
+import type { Run } from './run.ts'
+
+/** Completes the downloads and uploads that their operations wait for. */
+export async function finishTransfers({ admin, world }: Run): Promise<void> {
+  const state = world.state()
+  if (!state) return
+
+  for (const { phase, uid } of [...state.table('volumeExport').values()]) {
+    if (phase === 'Sending') await admin.send('EndExport', { uid, isComplete: true })
+  }
+  for (const progress of [...finishedCopies(state)])
+    await admin.send('RecordImportProgress', progress)
+}
+
+/** A move waits while its volume is in use. */
+export async function detachVolumes({ admin, volumes, world }: Run): Promise<void> {
+  for (const volume of volumes) {
+    for (const { node } of world.state()?.volumes.get(volume)?.status.attachments ?? []) {
+      await admin.send('DetachVolume', { volume, node })
+    }
+  }
+}
+
+/** Runs `node delete --lost`, and returns the volumes that it announced as lost. */
+export async function deleteDestroyedNode({ admin, world }: Run, node: string): Promise<string[]> {
+  const state = world.state()
+  if (!state?.nodes.has(node)) return []
+
+  const { lost } = nodeLossImpact(state, node)
+  const volumes = [...state.nodeIndex.volumesOn(node)].filter((name) => {
+    const { replicas } = state.volumes.get(name)!.status
+    return lost.includes(name) || replicas.every((one) => one.node === node)
+  })
+  for (const name of volumes.flatMap((volume) => [...state.nodeIndex.vmsOf(volume)])) {
+    await admin.send('DeleteVirtualMachine', { name, keepVolumes: true, force: true })
+  }
+
+  const refusal = await admin.send('LoseNode', { node, acceptDataLoss: lost.length > 0 })
+  if (refusal) world.report(`node stays: ${refusal.message}`)
+  return volumes
+}
+
+/** The outdated replicas of a lost volume remain until it is deleted, after its snapshots. */
+export async function deleteVolumes(
+  { admin, world }: Run,
+  volumes: readonly string[],
+): Promise<void> {
+  for (const volume of volumes) {
+    for (const name of [...(world.state()?.nodeIndex.snapshotsOf(volume) ?? [])]) {
+      await admin.send('DeleteSnapshot', { name })
+    }
+    await admin.send('DeleteVolume', { name: volume })
+  }
+}

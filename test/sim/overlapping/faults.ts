@@ -1,0 +1,165 @@
+/** The faults from which each seed draws its own. */
+import { createJoinTokenCommand, enrollNodeCommand } from '@keelson/coordinator/kinds'
+import { isLinked } from '@keelson/shared/model'
+import { sleep } from '@keelson/shared/runtime'
+import { ACTOR } from '../admin.ts'
+import { TOKEN_HASH } from '../host.ts'
+import { all, type Repair } from '../injector.ts'
+import { pause, pick, type Run } from './run.ts'
+
+/** Begins a fault, and returns its repair unless it is permanent. */
+type Fault = (run: Run, node: string) => Repair | undefined | Promise<Repair | undefined>
+
+/** By then, a silent node is Offline and the reports of its peers have arrived. */
+const OFFLINE_MS = 12_000
+const SAMPLE_MS = 100
+
+/** All faults by name. */
+export const FAULTS = {
+  powerOff: ({ faults }, node) => faults.powerOff(node),
+  killAgent: ({ faults }, node) => faults.killAgent(node),
+  isolate: ({ faults }, node) => faults.isolate(node),
+  cutControl: ({ faults }, node) => faults.cutControl(node),
+  cutControlOneWay: ({ faults, world }, node) =>
+    faults.cutControlOneWay(node, pick(world.rng, ['mute', 'deaf'])),
+  delayReports: ({ faults, world }, node) => faults.delayReports(node, world.rng.next() * 6_000),
+  cutReplication: ({ faults }, node) => faults.cutReplication(node),
+  cutLink: (run, node) => run.faults.cutLink(node, otherNode(run, node)),
+  cutLinkOneWay: (run, node) => run.faults.cutLinkOneWay(node, otherNode(run, node)),
+  slowPool: ({ faults, world }, node) => faults.slowPool(node, world.rng.next() * 15_000),
+  failDisk: ({ faults }, node) => faults.failDisk(node),
+  fillPool: ({ faults }, node) => faults.fillPool(node),
+  stopCoordinator: ({ faults }) => faults.stopCoordinator(),
+  slowStore: ({ faults, world }) => faults.slowStore(world.rng.next() * 6_000),
+  failStore: ({ faults }) => faults.failStore(),
+  confirmOff,
+  mistakeForDead,
+  reinstall,
+  destroy,
+  shutDown,
+  restore,
+} satisfies Record<string, Fault>
+
+function otherNode({ world }: Run, node: string): string {
+  const others = world.hosts.filter(({ name }) => name !== node)
+  return pick(world.rng, others).name
+}
+
+async function confirmOff(run: Run, node: string): Promise<Repair> {
+  const powerOn = run.faults.powerOff(node)
+  await pause(run, 2 * OFFLINE_MS)
+  await run.admin.send('ConfirmNodeOff', { node, why: 'no light is on' })
+  return powerOn
+}
+
+/**
+ * The administrator takes a node with a dead agent for a dead node. The coordinator can know better
+ * only while a peer reports a connection to it, so the mistake is made only then.
+ */
+async function mistakeForDead(run: Run, node: string): Promise<Repair> {
+  const { admin, faults, world } = run
+  const startAgent = faults.killAgent(node)
+
+  let witnesses = witnessesOf(run, node)
+  for (let elapsedMs = 0; elapsedMs < OFFLINE_MS; elapsedMs += SAMPLE_MS) {
+    await sleep(world.clock, SAMPLE_MS)
+    witnesses = witnesses.intersection(witnessesOf(run, node))
+    if (witnesses.size === 0) return startAgent
+  }
+
+  const refusal = await (world.rng.next() < 0.5
+    ? admin.send('LoseNode', { node, acceptDataLoss: false })
+    : admin.send('ConfirmNodeOff', { node, why: 'it does not answer' }))
+  if (!refusal) world.report(`living node: ${node} was accepted as dead while it replicates`)
+  return startAgent
+}
+
+/** The replicas, as "node/volume", that are connected to `node` and can report that promptly. */
+function witnessesOf({ wasRestored, world }: Run, node: string): Set<string> {
+  const { hosts, network, storeDelayMs } = world
+  if (wasRestored || storeDelayMs > SAMPLE_MS) return new Set()
+
+  const reporting = hosts.filter(
+    ({ isConnected, name, poolDelayMs }) =>
+      isConnected() &&
+      poolDelayMs < SAMPLE_MS &&
+      !network.mute.has(name) &&
+      !network.reportDelays.has(name),
+  )
+  return new Set(
+    reporting.flatMap(({ name, replicated }) =>
+      replicated
+        .list()
+        .filter(({ peers }) => peers.some((peer) => peer.node === node && isLinked(peer)))
+        .map((resource) => `${name}/${resource.name}`),
+    ),
+  )
+}
+
+/** As `node enroll --reinstalled`. */
+async function reinstall({ admin, faults, host, newName }: Run, node: string): Promise<Repair> {
+  const powerOn = faults.powerOff(node)
+  host(node).eraseSystem()
+
+  const id = newName('token')
+  const scope = { validForMs: 3_600_000, uses: 0, node }
+  const proof = { joinTokenId: id, joinSecretSha256: TOKEN_HASH, machineKeySha256: id }
+  await admin.send('RevokeNodeCertificate', { node })
+  await admin.sendCommand((admission) =>
+    createJoinTokenCommand(admission, ACTOR, { id, secretHash: TOKEN_HASH }, scope),
+  )
+  await admin.sendCommand((admission) =>
+    enrollNodeCommand(admission, { node, labels: {}, ...proof }),
+  )
+  return powerOn
+}
+
+async function destroy(run: Run, node: string): Promise<undefined> {
+  if (run.destroyedNode !== undefined) return
+  run.destroyedNode = node
+  run.faults.destroy(node)
+
+  await pause(run, 60_000)
+  if (run.world.rng.next() < 0.5) await run.admin.send('LoseNode', { node, acceptDataLoss: false })
+}
+
+/** A planned shutdown, whose power cut may come too early. One node returns late. */
+async function shutDown(run: Run, late: string): Promise<Repair> {
+  const { admin, faults, world } = run
+  await admin.send('ShutDownCluster', { force: true })
+  await pause(run, 20_000)
+
+  const powerOnLate = faults.powerOff(late)
+  const powerOn = all([
+    faults.stopCoordinator(),
+    ...world.hosts.map(({ name }) => faults.powerOff(name)),
+  ])
+  await pause(run, 5_000)
+  powerOn()
+
+  await pause(run, OFFLINE_MS)
+  await endShutdown(run)
+  return powerOnLate
+}
+
+/** Runs `cluster start`, without the nodes that are missing. */
+async function endShutdown({ admin, world }: Run): Promise<void> {
+  await admin.sendCommand((admission) => {
+    const connectedNodes = world.hosts.filter((host) => host.isConnected()).map(({ name }) => name)
+    const nodes = world.state()!.nodes.sortedIds()
+    const withoutNodes = nodes.filter((node) => !connectedNodes.includes(node))
+    return admission.plain('StartCluster', ACTOR, { connectedNodes, withoutNodes })
+  })
+}
+
+/** Backs up the cluster state at this very step, and restores it later. */
+async function restore(run: Run): Promise<undefined> {
+  const { faults, world } = run
+  const backup = world.disk.clone()
+  world.note('the cluster state is backed up')
+
+  await pause(run, 60_000)
+  if (!world.state() || run.wasRestored) return
+  run.wasRestored = true
+  faults.restore(backup)
+}

@@ -1,0 +1,92 @@
+/** What must work again: first while one node stays broken, and then with every fault repaired. */
+import { contentUidOf, isDiskful, type VirtualMachine, type Volume } from '@keelson/shared/model'
+import { checkMoments, lacksOnlyNodes } from '../checks.ts'
+import { volumesOn } from '../devices.ts'
+import { missingWrites } from '../journal.ts'
+import type { Run } from './run.ts'
+
+/** Each VM whose disks are usable without the broken node must run, and no status may lie. */
+export function checkMajority(run: Run, broken: string): string[] {
+  const state = run.world.state()
+  if (!state) return ['no coordinator serves']
+
+  return idleVms(run).flatMap((vm) => {
+    const { conditions, disks } = vm.status
+    if (conditions.some(({ status, type }) => type === 'Ready' && status === 'True')) {
+      return `false status: ${vm.meta.name} is Ready but does not write`
+    }
+
+    const canRun = disks.every(({ volume }) =>
+      hasQuorumWithout(run, state.volumes.get(volume), broken),
+    )
+    return canRun ? `no failover: with only ${broken} broken, ${describeVm(vm)}` : []
+  })
+}
+
+/** Asks the kernels, because the coordinator's opinion is what is being tested. */
+function hasQuorumWithout({ world }: Run, volume: Volume | undefined, broken: string): boolean {
+  const uid = volume && contentUidOf(volume)
+  const resources = world.hosts
+    .filter(({ name }) => name !== broken)
+    .flatMap(({ replicated }) => replicated.list().filter((resource) => resource.uid === uid))
+
+  // DRBD also reports quorum when it is turned off, as it is with fewer than three voters.
+  const voters = volume?.status.replicas.filter(
+    ({ node, phase, role }) => node !== broken && role !== 'Diskless' && phase !== 'Deleting',
+  )
+  return (
+    (voters?.length ?? 0) >= 2 &&
+    resources.some(({ disk, quorum }) => quorum && disk === 'UpToDate')
+  )
+}
+
+/** Without faults, VMs run, operations end, and each replica has every acknowledged write. */
+export function checkRepaired(run: Run): string[] {
+  const state = run.world.state()
+  if (!state) return ['no coordinator serves']
+
+  return [
+    ...[...state.volumes.values()].flatMap((volume) => checkVolume(run, volume)),
+    ...idleVms(run).map((vm) => `VM down: ${describeVm(vm)}`),
+    ...state
+      .runningOperations()
+      .map(
+        ({ kind, subject, waiting }) =>
+          `operation hangs: ${kind} of ${subject} needs ${waiting?.reason}`,
+      ),
+    ...checkMoments(run.world),
+  ]
+}
+
+function checkVolume({ host, world }: Run, volume: Volume): string[] {
+  const { meta, status } = volume
+  if (status.phase !== 'Ready' && !lacksOnlyNodes(world, volume)) {
+    const replicas = status.replicas.map(
+      ({ message, node, phase }) => `${node} ${phase} ${message}`,
+    )
+    return [`volume not ready: ${meta.name} is ${status.phase} (${replicas.join('; ')})`]
+  }
+
+  const uid = contentUidOf(volume)
+  const history = world.journal.find(uid)
+  return status.replicas.filter(isDiskful).flatMap(({ node }) => {
+    const copy = volumesOn(host(node)).find((one) => one.uid === uid)
+    const isComplete = copy && (!history || missingWrites(history, copy.content).length === 0)
+    return isComplete ? [] : `stale replica: ${meta.name} is Ready, but ${node} lacks writes`
+  })
+}
+
+/** The VMs that should run and do not write. */
+function idleVms({ isWriting, world }: Run): VirtualMachine[] {
+  return [...world.state()!.virtualMachines.values()].filter(
+    ({ meta, spec }) =>
+      spec.runPolicy === 'Always' &&
+      meta.deletionRequestedAt === undefined &&
+      !isWriting(meta.name),
+  )
+}
+
+function describeVm({ meta, status }: VirtualMachine): string {
+  const messages = status.conditions.flatMap(({ message }) => message || [])
+  return `${meta.name} is ${status.phase} on ${status.node || 'no node'} (${messages.join('; ')})`
+}

@@ -1,0 +1,39 @@
+/** The state and the random choices that the actors of one run share. */
+import { type Rng, sleep } from '@keelson/shared/runtime'
+import type { Cluster } from '../cluster.ts'
+
+/** One seed's cluster while faults occur. */
+export interface Run extends Cluster {
+  /** Aborts when no further fault or command may begin. */
+  readonly signal: AbortSignal
+  /** The volumes without a VM, and the VMs, on which operations act. */
+  readonly volumes: string[]
+  readonly vms: string[]
+  wasRestored?: boolean
+  destroyedNode?: string
+  newName(prefix: string): string
+}
+
+/** One of the items, which must not be empty. */
+export function pick<T>(rng: Rng, items: readonly T[]): T {
+  return items[Math.floor(rng.next() * items.length)]!
+}
+
+/** A node that has not been destroyed. */
+export function anyNode({ world }: Run): string {
+  return pick(world.rng, world.hosts).name
+}
+
+/** Waits for up to `maxMs`, and no longer than faults occur. */
+export function pause({ signal, world }: Run, maxMs: number): Promise<void> {
+  return sleep(world.clock, world.rng.next() * maxMs, signal).catch(() => undefined)
+}
+
+/**
+ * Swarm testing: a seed uses only some of the choices, each repeated by its weight. Using all of
+ * them in every seed would make long sequences of the same few too rare.
+ */
+export function drawSubset<T>(rng: Rng, choices: readonly T[], chance: number): T[] {
+  const chosen = [pick(rng, choices), ...choices.filter(() => rng.next() < chance)]
+  return chosen.flatMap((choice) => Array<T>(pick(rng, [1, 1, 2, 4])).fill(choice))
+}

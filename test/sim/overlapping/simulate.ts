@@ -1,0 +1,200 @@
+/** One seed with overlapping faults: a few volumes and VMs that are written all the time. */
+import { seededRng } from '@keelson/shared/runtime'
+import { startCluster } from '../cluster.ts'
+import type { Verdict } from '../simulate.ts'
+import { deleteDestroyedNode, deleteVolumes, detachVolumes, finishTransfers } from './cleanup.ts'
+import { FAULTS } from './faults.ts'
+import { checkMajority, checkRepaired } from './liveness.ts'
+import { COMMANDS, OPERATIONS, pickSubject, reattach } from './operations.ts'
+import { anyNode, drawSubset, pause, pick, type Run } from './run.ts'
+
+const ACTIONS = { ...OPERATIONS, ...COMMANDS }
+const STEP_MS = 2_000
+const SETUP_MS = 12_000
+/** Longer than the 10 minutes after which a live migration gives up. */
+const RECOVERY_MS = 720_000
+/** How long a check must keep passing. By then, every node has noticed the last change. */
+const STABLE_MS = 10_000
+
+/** Runs a seed, and stops at its first problem. */
+export async function simulateOverlapping(seed: number, faultMs: number): Promise<Verdict> {
+  const nodes = pick(seededRng(~seed), [3, 3, 4, 4, 5])
+  const cluster = await startCluster(seed, { nodes })
+  const { world } = cluster
+  const end = new AbortController()
+  let names = 0
+  const run: Run = {
+    ...cluster,
+    signal: end.signal,
+    volumes: ['v1', 'v2'],
+    vms: pick(world.rng, [['web'], ['web', 'db']]),
+    newName: (prefix) => `${prefix}-${++names}`,
+  }
+
+  const onCrash = (error: unknown): void =>
+    world.report(`unexpected: ${error instanceof Error ? error.stack : error}`)
+  process.on('unhandledRejection', onCrash)
+  await runPhases(run, faultMs, end).catch(onCrash)
+  process.off('unhandledRejection', onCrash)
+
+  if (world.problems.size > 0) noteFinalState(run)
+  return {
+    problems: [...world.problems],
+    trace: world.history(),
+    writes: world.journal.count,
+    operations: [...(world.state()?.operations.values() ?? [])].map(({ kind }) => kind),
+  }
+}
+
+async function runPhases(run: Run, faultMs: number, end: AbortController): Promise<void> {
+  const { complete, faults, world } = run
+  const { clock, problems, rng } = world
+
+  await complete(createWorkloads(run))
+  await clock.run(SETUP_MS)
+
+  const actors = startActors(run)
+  for (let elapsedMs = 0; elapsedMs < faultMs; elapsedMs += STEP_MS) {
+    await clock.run(STEP_MS)
+    if (problems.size > 0) return
+  }
+
+  // Actors finish their last commands, for which they need a coordinator.
+  end.abort()
+  faults.repair((nodes) => nodes.length === 0)
+  await complete(actors)
+
+  // One node keeps its faults and gets another, which parts it from its peers.
+  const broken = run.destroyedNode ?? busyNode(run)
+  pick(rng, [faults.powerOff, faults.isolate, faults.cutReplication])(broken)
+  faults.repair((nodes) => !nodes.includes(broken))
+  world.note(`only ${broken} stays broken`)
+  await expectEventually(run, async () => checkMajority(run, broken))
+  if (problems.size > 0) return
+
+  faults.repair()
+  world.note('everything is repaired')
+  await clock.run(STABLE_MS)
+  const lost = run.destroyedNode ? await complete(deleteDestroyedNode(run, broken)) : []
+  await expectEventually(run, async () => {
+    await Promise.all([finishTransfers(run), detachVolumes(run), deleteVolumes(run, lost)])
+    return checkRepaired(run)
+  })
+}
+
+async function createWorkloads(run: Run): Promise<void> {
+  const { admin, vms, volumes, world } = run
+  const replicas = (): number =>
+    pick(world.rng, world.drbd === 8 ? [1, 2, 2, 2] : [1, 2, 2, 2, 2, 3, 3])
+
+  const refusals = await Promise.all([
+    ...volumes.map((name) => admin.createVolume(name, { replicas: replicas() })),
+    ...vms.map((name) => admin.createVm(name, replicas())),
+  ])
+  for (const refusal of refusals) {
+    if (refusal) throw refusal
+  }
+}
+
+/** Draws the seed's faults, work and rates, and runs them until the run's signal aborts. */
+function startActors(run: Run): Promise<unknown> {
+  const { admin, signal, world } = run
+  const { rng } = world
+  const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[]
+
+  // Every seed has partitions and membership changes, where most bugs have been.
+  const faults = [
+    ...drawSubset(rng, keysOf(FAULTS), 0.15),
+    ...drawSubset(rng, ['powerOff', 'isolate', 'cutReplication', 'cutLink'] as const, 0.4),
+  ]
+  const actions = [
+    ...drawSubset(rng, keysOf(ACTIONS), 0.12),
+    ...drawSubset(rng, ['VolumeMove', 'VirtualMachineMove'] as const, 0.4),
+  ]
+  const [gapMs, durationMs] = [
+    pick(rng, [10_000, 25_000, 60_000]),
+    pick(rng, [10_000, 30_000, 90_000]),
+  ]
+  world.note(`DRBD ${world.drbd}; faults: ${[...new Set(faults)]}; work: ${[...new Set(actions)]}`)
+
+  async function injectFault(): Promise<void> {
+    // Half of the faults strike while the nodes carry out a command.
+    if (rng.next() < 0.5) {
+      await Promise.race([admin.nextCommand(), pause(run, gapMs)])
+      await pause(run, pick(rng, [20, 200, 2_000]))
+    }
+    if (signal.aborted) return
+
+    const repair = await FAULTS[pick(rng, faults)](
+      run,
+      rng.next() < 0.5 ? busyNode(run) : anyNode(run),
+    )
+    await pause(run, durationMs)
+    if (!signal.aborted) repair?.()
+  }
+
+  async function act(): Promise<void> {
+    const subject = pickSubject(run)
+    if (subject) await ACTIONS[pick(rng, actions)](run, subject)
+    await finishTransfers(run)
+  }
+
+  async function repeat(maxGapMs: number, step: () => Promise<void>): Promise<void> {
+    for (;;) {
+      await pause(run, maxGapMs)
+      if (signal.aborted) return
+      await step()
+    }
+  }
+
+  return Promise.all([
+    ...Array.from({ length: pick(rng, [2, 2, 3, 4]) }, () => repeat(gapMs, injectFault)),
+    ...Array.from({ length: 2 }, () => repeat(pick(rng, [6_000, 20_000]), act)),
+    repeat(pick(rng, [2_000, 8_000]), () => reattach(run)),
+  ])
+}
+
+/** A node that is Primary for some volume, if there is one. */
+function busyNode(run: Run): string {
+  const { hosts, rng } = run.world
+  const busy = hosts.filter(({ replicated }) =>
+    replicated.list().some(({ role }) => role === 'Primary'),
+  )
+  return pick(rng, busy.length > 0 ? busy : hosts).name
+}
+
+/** Runs until the check has passed for a while. Otherwise reports what it found last. */
+async function expectEventually(run: Run, check: () => Promise<string[]>): Promise<void> {
+  const { clock, problems, report } = run.world
+  // What changed after a backup needs manual repair, so a restored cluster only has to be safe.
+  if (run.wasRestored) return clock.run(90_000)
+
+  const deadline = clock.now() + RECOVERY_MS
+  for (let failedAt = clock.now(); clock.now() < failedAt + STABLE_MS && problems.size === 0; ) {
+    await clock.run(STEP_MS)
+    const found = await run.complete(check())
+    if (found.length > 0) failedAt = clock.now()
+    if (clock.now() >= deadline) found.forEach(report)
+  }
+}
+
+function noteFinalState({ world }: Run): void {
+  const state = world.state()
+  for (const { meta, status } of [
+    ...(state?.volumes.values() ?? []),
+    ...(state?.virtualMachines.values() ?? []),
+  ]) {
+    world.note(`STATUS ${meta.name} ${JSON.stringify(status)}`)
+  }
+
+  for (const host of world.hosts) {
+    for (const { disk, name, peers, quorum, role } of host.replicated.list()) {
+      const links = peers.map(
+        (peer) => `${peer.node}:${peer.connection}/${peer.replication}/${peer.outOfSyncBytes}`,
+      )
+      world.note(
+        `DRBD ${name} on ${host.name}: ${role} ${disk} quorum=${quorum} ${links.join(' ')}`,
+      )
+    }
+  }
+}
