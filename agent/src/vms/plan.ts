@@ -153,11 +153,7 @@ function planRun(
   const { power } = seen
   if (power.is === 'Paused' && power.by === 'Person')
     return pending('Running', 'paused outside Keelson')
-  if (power.is === 'Paused' && power.by === 'Disk')
-    return {
-      ...pending('Running', describeDiskFault(seen, wanted.disks, host)),
-      step: { type: 'Resume' },
-    }
+  if (power.is === 'Paused' && power.by === 'Disk') return planDiskFault(situation, wanted, seen)
   if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)
     return { ...running, step: { type: 'SaveFirmware' } }
   const layout = resolveDeviceLayout(wanted, situation)
@@ -179,6 +175,19 @@ function planRun(
     host.virtualization === 'kvm' ? '' : 'emulated, which is slow: its node offers no KVM',
   ]
   return { ...running, message: remarks.filter((remark) => remark !== '').join('; ') }
+}
+
+/** A guest that is paused by an I/O error resumes as soon as its disk works again. */
+function planDiskFault({ host, right }: VmPlanInput, wanted: VmSpec, seen: ObservedDomain): VmPlan {
+  // After a forced demotion, DRBD fails all I/O and refuses a promotion until the device is closed.
+  const demoted = right?.secondary
+  if (seen.disks.some(({ device }) => basename(device) === demoted)) {
+    const why = `powered off, because DRBD demoted volume ${demoted} on the VM's node`
+    return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
+  }
+
+  const message = describeDiskFault(seen, wanted.disks, host)
+  return { ...pending('Running', message), step: { type: 'Resume' } }
 }
 
 function pending(state: VmState, message: string): VmPlan {
