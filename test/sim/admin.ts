@@ -37,7 +37,7 @@ export interface Admin {
   /** Creates a running VM with the volume "NAME-root". */
   createVm(name: string, replicas: number): Answer
   /** Resolves when the next command is accepted. */
-  nextCommand(): Promise<void>
+  nextCommand(): Promise<Command>
 }
 
 /** The actor of all commands. */
@@ -49,7 +49,7 @@ const RETRY_MS = 500
 /** Creates the administrator, whose commands are the only source of consent to data loss. */
 export function createAdmin(world: World, mounts: Mounts): Admin {
   const recordConsent = trackConsent(world)
-  let next = Promise.withResolvers<void>()
+  let next = Promise.withResolvers<Command>()
 
   function updateMounts(state: StateView, command: Command): void {
     if (command.type !== 'AttachVolume' && command.type !== 'MigrateVolume') return
@@ -73,7 +73,7 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
       world.note(`ADMIN ${type} ${JSON.stringify(fields).slice(0, 120)}`)
       recordConsent(state, command, decision)
       updateMounts(state, command)
-      next.resolve()
+      next.resolve(command)
       next = Promise.withResolvers()
     }
 

@@ -63,8 +63,8 @@ async function mistakeForDead(run: Run, node: string): Promise<Repair> {
   let witnesses = witnessesOf(run, node)
   for (let elapsedMs = 0; elapsedMs < OFFLINE_MS; elapsedMs += SAMPLE_MS) {
     await sleep(world.clock, SAMPLE_MS)
-    witnesses = witnesses.intersection(witnessesOf(run, node))
-    if (witnesses.size === 0) return startAgent
+    witnesses = witnessesOf(run, node).filter((one) => witnesses.includes(one))
+    if (witnesses.length === 0) return startAgent
   }
 
   const refusal = await (world.rng.next() < 0.5
@@ -75,9 +75,9 @@ async function mistakeForDead(run: Run, node: string): Promise<Repair> {
 }
 
 /** The replicas, as "node/volume", that are connected to `node` and can report that promptly. */
-function witnessesOf({ wasRestored, world }: Run, node: string): Set<string> {
+function witnessesOf({ wasRestored, world }: Run, node: string): string[] {
   const { hosts, network, storeDelayMs } = world
-  if (wasRestored || storeDelayMs > SAMPLE_MS) return new Set()
+  if (wasRestored || storeDelayMs > SAMPLE_MS) return []
 
   const reporting = hosts.filter(
     ({ isConnected, name, poolDelayMs }) =>
@@ -86,13 +86,11 @@ function witnessesOf({ wasRestored, world }: Run, node: string): Set<string> {
       !network.mute.has(name) &&
       !network.reportDelays.has(name),
   )
-  return new Set(
-    reporting.flatMap(({ name, replicated }) =>
-      replicated
-        .list()
-        .filter(({ peers }) => peers.some((peer) => peer.node === node && isLinked(peer)))
-        .map((resource) => `${name}/${resource.name}`),
-    ),
+  return reporting.flatMap(({ name, replicated }) =>
+    replicated
+      .list()
+      .filter(({ peers }) => peers.some((peer) => peer.node === node && isLinked(peer)))
+      .map((resource) => `${name}/${resource.name}`),
   )
 }
 

@@ -9,6 +9,8 @@ export interface Run extends Cluster {
   /** The volumes without a VM, and the VMs, on which operations act. */
   readonly volumes: string[]
   readonly vms: string[]
+  /** Does not wait for the cluster to recover. */
+  readonly isSafetyOnly: boolean
   wasRestored?: boolean
   destroyedNode?: string
   newName(prefix: string): string

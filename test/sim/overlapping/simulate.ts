@@ -1,6 +1,7 @@
 /** One seed with overlapping faults: a few volumes and VMs that are written all the time. */
 import { seededRng } from '@keelson/shared/runtime'
 import { startCluster } from '../cluster.ts'
+import type { Repair } from '../injector.ts'
 import type { Verdict } from '../simulate.ts'
 import { deleteDestroyedNode, deleteVolumes, detachVolumes, finishTransfers } from './cleanup.ts'
 import { FAULTS } from './faults.ts'
@@ -13,11 +14,17 @@ const STEP_MS = 2_000
 const SETUP_MS = 12_000
 /** Longer than the 10 minutes after which a live migration gives up. */
 const RECOVERY_MS = 720_000
+/** Long enough for a failover, and for healing to begin. */
+const FAILOVER_MS = 50_000
 /** How long a check must keep passing. By then, every node has noticed the last change. */
 const STABLE_MS = 10_000
 
 /** Runs a seed, and stops at its first problem. */
-export async function simulateOverlapping(seed: number, faultMs: number): Promise<Verdict> {
+export async function simulateOverlapping(
+  seed: number,
+  faultMs: number,
+  { isSafetyOnly = false } = {},
+): Promise<Verdict> {
   const nodes = pick(seededRng(~seed), [3, 3, 4, 4, 5])
   const cluster = await startCluster(seed, { nodes })
   const { world } = cluster
@@ -26,6 +33,7 @@ export async function simulateOverlapping(seed: number, faultMs: number): Promis
   const run: Run = {
     ...cluster,
     signal: end.signal,
+    isSafetyOnly,
     volumes: ['v1', 'v2'],
     vms: pick(world.rng, [['web'], ['web', 'db']]),
     newName: (prefix) => `${prefix}-${++names}`,
@@ -117,20 +125,29 @@ function startActors(run: Run): Promise<unknown> {
   ]
   world.note(`DRBD ${world.drbd}; faults: ${[...new Set(faults)]}; work: ${[...new Set(actions)]}`)
 
-  async function injectFault(): Promise<void> {
-    // Half of the faults strike while the nodes carry out a command.
-    if (rng.next() < 0.5) {
-      await Promise.race([admin.nextCommand(), pause(run, gapMs)])
-      await pause(run, pick(rng, [20, 200, 2_000]))
-    }
-    if (signal.aborted) return
+  /** Half of the faults strike during a command, on the node that it names. */
+  async function awaitVictim(): Promise<string> {
+    if (rng.next() < 0.5) return anyNode(run)
 
-    const repair = await FAULTS[pick(rng, faults)](
-      run,
-      rng.next() < 0.5 ? busyNode(run) : anyNode(run),
-    )
-    await pause(run, durationMs)
-    if (!signal.aborted) repair?.()
+    const command = await Promise.race([admin.nextCommand(), pause(run, gapMs)])
+    await pause(run, pick(rng, [20, 200, 2_000]))
+    const named = world.hosts.find(({ name }) => command && Object.values(command).includes(name))
+    return named?.name ?? busyNode(run)
+  }
+
+  /** Often a writer fails just before a node that has missed its writes returns. */
+  async function injectFaults(): Promise<void> {
+    let repairPrevious: Repair | undefined
+
+    for (let node = await awaitVictim(); !signal.aborted; node = busyNode(run)) {
+      const injected = FAULTS[pick(rng, faults)](run, node)
+      await pause(run, 2_000)
+      repairPrevious?.()
+
+      repairPrevious = await injected
+      await pause(run, durationMs)
+      if (!signal.aborted && rng.next() < 0.6) return repairPrevious?.()
+    }
   }
 
   async function act(): Promise<void> {
@@ -148,7 +165,7 @@ function startActors(run: Run): Promise<unknown> {
   }
 
   return Promise.all([
-    ...Array.from({ length: pick(rng, [2, 2, 3, 4]) }, () => repeat(gapMs, injectFault)),
+    ...Array.from({ length: pick(rng, [1, 2, 2, 3]) }, () => repeat(gapMs, injectFaults)),
     ...Array.from({ length: 2 }, () => repeat(pick(rng, [6_000, 20_000]), act)),
     repeat(pick(rng, [2_000, 8_000]), () => reattach(run)),
   ])
@@ -167,7 +184,7 @@ function busyNode(run: Run): string {
 async function expectEventually(run: Run, check: () => Promise<string[]>): Promise<void> {
   const { clock, problems, report } = run.world
   // What changed after a backup needs manual repair, so a restored cluster only has to be safe.
-  if (run.wasRestored) return clock.run(90_000)
+  if (run.wasRestored || run.isSafetyOnly) return clock.run(FAILOVER_MS)
 
   const deadline = clock.now() + RECOVERY_MS
   for (let failedAt = clock.now(); clock.now() < failedAt + STABLE_MS && problems.size === 0; ) {
