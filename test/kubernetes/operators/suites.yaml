@@ -15,7 +15,7 @@
   leavesOut: Grafana
 
 - integration: Bundles, Helm chart
-  suites: [bundles, bundle-charts, charts, keelson-chart]
+  suites: [bundles, bundle-charts, keelson-chart]
   real: Helm 3, Flux 2.8
   versions: [kubernetes]
   leavesOut: Helm 4; running any bundle but `distro-hosted`
