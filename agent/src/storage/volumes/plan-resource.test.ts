@@ -1,6 +1,7 @@
 import type { DesiredReplica, DesiredReplication, PeerState } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import type { ResourceState } from '../drbd/index.ts'
+import { withholdEpoch } from './epochs.ts'
 import {
   desiredPool,
   desiredReplica,
@@ -93,6 +94,25 @@ function planOne(
   const [step] = stepsOf(planned)
   return { step, one: planned.replicas[0]!, observed: planned.replicas[0]!.observed }
 }
+
+describe('the epoch of a report', () => {
+  const attached = wanted({ replication: { ...replication, primary: true, epoch: 4 } })
+  const detached = wanted({ replication: { ...replication, epoch: 5 } })
+
+  it('is repeated only once DRBD has listed its resources', () => {
+    expect(planOne(detached, view(resource())).observed.epoch).toBe(5)
+    expect(planOne(detached, { ...view(), list: () => undefined }).observed.epoch).toBe(0)
+  })
+
+  it('is withheld while a promotion from an earlier epoch is running', () => {
+    const promoting = planOne(attached, view(resource(), 'is not primary'))
+    const { observed } = planOne(detached, view(resource()))
+
+    expect(withholdEpoch(observed, promoting.step).epoch).toBe(0)
+    expect(withholdEpoch(observed, undefined).epoch).toBe(5)
+    expect(withholdEpoch(promoting.observed, promoting.step).epoch).toBe(4)
+  })
+})
 
 describe('a replicated replica', () => {
   it('gets its backing device first, larger by the metadata and without a path of its own', () => {

@@ -18,6 +18,7 @@ import type {
 } from '@keelson/shared/model'
 import type { ProvisionedItem } from '../../ledger/index.ts'
 import { type PoolConfig, SCRATCH_PREFIX } from '../pools/driver.ts'
+import { withEpoch } from './epochs.ts'
 import { planReplicaCached, type ReplicaPlanCache } from './plan-cache.ts'
 import type {
   PlanContext,
@@ -87,7 +88,9 @@ export function planStorage(
   return {
     generation: desired.generation,
     pools: desired.pools.map((pool) => planPool(context, pool)),
-    replicas: desired.replicas.map((replica) => planReplicaCached(context, replica, atRest)),
+    replicas: desired.replicas.map((replica) =>
+      withEpoch(context, replica, planReplicaCached(context, replica, atRest)),
+    ),
     snapshots: desired.snapshots.map((snapshot) => planSnapshot(context, snapshot)),
     reclaims: desired.pools.flatMap((pool) => [
       ...planScratchRemoval(context, pool.uid),

@@ -23,6 +23,7 @@ import {
 import type { ProvisionedItem } from '../../ledger/index.ts'
 import { type CreateDriver, describeError, startRunner } from '../../reconcile/index.ts'
 import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
+import { withholdEpoch } from './epochs.ts'
 import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
 import { createIoSuspender } from './io-suspension.ts'
 import { createNodeStorage } from './node-storage.ts'
@@ -236,13 +237,11 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     const shown = {
       appliedGeneration,
       pools: (planned?.pools ?? []).map((item) => show(item, seen, book.pools)),
-      replicas: (planned?.replicas ?? []).map((item) =>
-        withProgress(
-          whileConnecting(show(item, seen, book.replicas), item, executor),
-          item,
-          executor,
-        ),
-      ),
+      replicas: (planned?.replicas ?? []).map((item) => {
+        const replica = whileConnecting(show(item, seen, book.replicas), item, executor)
+        const running = executor.running(item.item)?.step
+        return withholdEpoch(withProgress(replica, item, executor), running)
+      }),
       snapshots: (planned?.snapshots ?? []).map((item) =>
         withProgress(show(item, seen, book.snapshots), item, executor),
       ),

@@ -171,6 +171,7 @@ export const desiredReplicationCodec = to.record<pb.DesiredReplication, model.De
   discardChanges: to.bool,
   useOldData: to.bool,
   quorumOverride: to.optional(to.text),
+  epoch: to.optional(to.int64),
 })
 
 export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredReplica>({
@@ -309,6 +310,7 @@ export const observedReplicaCodec = to.record<pb.ObservedReplica, model.Observed
   takenPort: to.unless(0, to.number),
   copiedBytes: to.optional(to.int64),
   receivedTransfer: to.optional(to.text),
+  epoch: to.optional(to.int64),
 })
 
 export const observedSnapshotCodec = to.record<pb.ObservedSnapshot, model.ObservedSnapshot>({

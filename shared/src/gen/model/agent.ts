@@ -307,6 +307,8 @@ export interface DesiredReplication {
   readonly useOldData: boolean
   /** Promote this node even without quorum. Each value is used for one promotion only. */
   readonly quorumOverride?: string
+  /** Changes when the coordinator needs a new report of this replica, which repeats the value. */
+  readonly epoch?: number
 }
 
 /** One replica on the host. */
@@ -577,6 +579,11 @@ export interface ObservedReplica {
   readonly copiedBytes?: number
   /** Id of the transfer that has filled, flushed and verified the replica. */
   readonly receivedTransfer?: string
+  /**
+   * Epoch of the desired state under which a replicated volume was observed; 0 if it has none, or
+   * if work for an earlier epoch may still take effect. Agents before 0.5.0 leave it out.
+   */
+  readonly epoch?: number
 }
 
 /** How a snapshot fares. */
