@@ -7,7 +7,7 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators release-check test-status check fmt gen reference freeze pictures golden sim operation-matrix bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators release-check test-status check fmt gen reference freeze pictures golden sim model operation-matrix bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -117,6 +117,9 @@ golden: node_modules/.installed ## Rewrite golden outputs; read the diff before 
 sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FROM=1] [MIX=overlapping|sequential] [FAULT_SECONDS=120]
 	node --max-semi-space-size=64 test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --from $(or $(FROM),1)) \
 		--mix $(or $(MIX),overlapping) --fault-seconds $(or $(FAULT_SECONDS),120)
+
+model: node_modules/.installed ## Check the replica safety rule with the Spin model checker [PARTITIONS=2]
+	vitest run --reporter=verbose test/model
 
 operation-matrix: node_modules/.installed ## Lose each node at every step of every operation
 	OPERATION_MATRIX=full vitest run coordinator/src/kinds/cluster/operation/node-loss.test.ts

@@ -32,6 +32,9 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['as', 'binutils', ['test/machines']],
   ['mkfs.xfs', 'xfsprogs', [TALOS_GUEST, ...FILE_SYSTEMS, 'test/machines']],
   ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
+  ['spin', 'spin', ['test/model']],
+  ['gcc', 'gcc', ['test/model']],
+  ['/usr/include/stdio.h', 'libc6-dev', ['test/model']],
   ['xz', 'xz-utils', ['agent/src/storage/images']],
   ['zstd', 'zstd', ['agent/src/storage/images']],
   [

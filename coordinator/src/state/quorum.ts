@@ -1,5 +1,5 @@
 /** The only place that computes DRBD quorum: when it applies, who votes, and what a majority is. */
-import type { QuorumMode, Replica, Volume } from '@keelson/shared/model'
+import type { Membership, QuorumMode, Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { connectedReplicas, replicationProfileOf } from './replication.ts'
 
@@ -41,6 +41,20 @@ export function needsQuorum(state: StateView, volume: Volume): boolean {
 /** The data replicas and tiebreakers. Diskless clients do not vote. */
 export function votersOf(state: StateView, volume: Volume): readonly Replica[] {
   return connectedReplicas(state, volume).filter(({ role }) => role !== 'Diskless')
+}
+
+/** The membership that the volume's nodes are being sent. */
+export function membershipOf(state: StateView, volume: Volume): Membership {
+  const voters = votersOf(state, volume).map(({ node }) => node)
+  return { voters: voters.sort(), hasQuorum: needsQuorum(state, volume) }
+}
+
+/** Whether a majority of a membership's voters are present. */
+export function isMajorityOf(
+  { voters }: Membership,
+  isPresent: (node: string) => boolean,
+): boolean {
+  return isMajority(voters.filter(isPresent).length, voters.length)
 }
 
 /** Counts the voters that the caller considers present. */

@@ -67,6 +67,7 @@ export function desiredReplication(
     discardChanges: discardingNode === replica.node,
     useOldData: discardingNode !== undefined && discardingNode !== replica.node,
     ...(forced && { quorumOverride: String(forced.attachedAt) }),
+    ...(replica.epoch !== undefined && { epoch: replica.epoch }),
   }
 }
 

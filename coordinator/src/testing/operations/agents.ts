@@ -76,7 +76,7 @@ function withDrbdState(
     ...(desired.replication.quorum && { quorum: absent.length * 2 <= voters.length }),
   })!
   const { verifiedToken: _, ...unverified } = item
-  return { ...(reachesAll ? item : unverified), replication }
+  return { ...(reachesAll ? item : unverified), replication, epoch: desired.replication.epoch ?? 0 }
 }
 
 const LAYER = { id: '0'.repeat(64), lengthBytes: 1024, sha256: '0'.repeat(64) }

@@ -4,14 +4,33 @@ import type { DesiredTransfer } from '../../gen/model/agent.ts'
 import type * as contract from '../../gen/model/volume.ts'
 import { flatName } from '../scoped-names.ts'
 
-/** What a replica's present report does not show about its part in the quorum. */
+/** Why a replica is not known to have every acknowledged write. */
 export type QuorumHistory =
-  /** It was offline or without quorum while another node could write. */
+  /** Another node may have written without it. */
   | 'Absent'
-  /** It voted without having the data, so its vote proves nothing about its sync source. */
+  /** It has voted without having the data. */
   | 'Unsynced'
-  /** It was the writer, and current replicas have quorum without it. */
+  /** Only in records from before 0.5.0, on a replica that is current. */
   | 'Outvoted'
+
+/** The voters in a node's DRBD configuration. */
+export interface Membership {
+  /** Sorted node names. */
+  readonly voters: readonly string[]
+  /** Whether quorum is enabled. */
+  readonly hasQuorum: boolean
+}
+
+/** A node that may write to a volume, or whose last writes are not accounted for yet. */
+export interface PossibleWriter {
+  readonly node: string
+  /** `Released` once the node has acknowledged its detach. */
+  readonly stage: 'Attached' | 'Detaching' | 'Released'
+  /** Every membership under which it may be writing. */
+  readonly memberships: readonly Membership[]
+  /** It was outvoted when the volume failed over or changed voters, and has not been seen since. */
+  readonly wasOutvoted?: boolean
+}
 
 /** One copy or tiebreaker of a volume on one node. */
 export interface Replica extends contract.Replica {
@@ -20,6 +39,10 @@ export interface Replica extends contract.Replica {
    * its disk. Only for decisions; not shown to users.
    */
   readonly lastWords?: Pick<Replica, 'replication' | 'reportedAt'>
+  /** Sent to the node. It changes whenever the coordinator needs a new report. */
+  readonly epoch?: number
+  /** The epoch of the last report; unset for an agent before 0.5.0. */
+  readonly reportedEpoch?: number
   /** Unset for a replica that is known to have every acknowledged write. */
   readonly quorumHistory?: QuorumHistory
   /** The content that the node has to delete when it returns, because it missed a rollback. */
@@ -74,6 +97,9 @@ export interface VolumeStatus extends contract.VolumeStatus {
   readonly temporaryFor?: string
   /** Both ends of an interrupted move stayed in one failure domain; healing moves one away. */
   readonly crowdedNodes?: readonly string[]
+  readonly writers?: readonly PossibleWriter[]
+  /** A stale replica may have DRBD quorum, so quorum does not prove that a replica is current. */
+  readonly isQuorumUntrusted?: boolean
   readonly replicas: readonly Replica[]
 }
 

@@ -113,7 +113,7 @@ function unusedOn(state: StateView, node: string): (name: string) => Write {
         ? { ...one, replication: { ...one.replication, role: 'Secondary' } }
         : one,
     )
-    return { kind: 'volume', id: name, value: withStatus(volume, { replicas }) }
+    return { kind: 'volume', id: name, value: withStatus(volume, { replicas, writers: undefined }) }
   }
 }
 

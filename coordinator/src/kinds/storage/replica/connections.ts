@@ -1,5 +1,14 @@
 /** Reads the state of DRBD connections from the nodes' last reports. */
-import { isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  isLinked,
+  type PeerState,
+  type Replica,
+  type ReplicationState,
+  type Volume,
+} from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
 
 /** Whether the node of the replica exchanges data with another, as it says. */
 export function isConnected({ replication }: Replica, node: string): boolean {
@@ -45,4 +54,38 @@ export function disconnectedFromWriter(
     (one) => one.node !== node && (hasLost(one.node, node) || hasLost(node, one.node)),
   )
   return writer && [writer.node, node]
+}
+
+/** Whether an online node reports quorum and up-to-date data. */
+export function isQuorate(state: StateView, { node, replication }: Replica): boolean {
+  return isOnline(state, node) && replication?.quorum === true && replication.disk === 'UpToDate'
+}
+
+/** The replica's DRBD state, or the one before a boot or disk failure that hides its data. */
+export function lastKnownState({ lastWords, replication }: Replica): ReplicationState | undefined {
+  return replication?.role === 'Primary' ? replication : (lastWords?.replication ?? replication)
+}
+
+/** Whether the replica reports a peer as up to date, with no resync due in either direction. */
+export function seesUpToDate(replica: Replica, node: string): boolean {
+  const peer = linkTo(replica, node)
+  return peer?.disk === 'UpToDate' && /^(Established|Verify[ST])$/.test(peer.replication)
+}
+
+/** Whether DRBD has compared the replica with a peer's disk, and found nothing newer there. */
+export function hasComparedWith(replica: Replica, node: string): boolean {
+  const isSource = /^(SyncSource|PausedSyncS)$/.test(linkTo(replica, node)?.replication ?? '')
+  return isSource || seesUpToDate(replica, node)
+}
+
+/** The bytes that an up-to-date replica has marked for a disconnected peer. */
+export function unsentBytes(replica: Replica, node: string): number {
+  const last = { ...replica, ...replica.lastWords }
+  if (last.replication?.disk !== 'UpToDate' || isConnected(last, node)) return 0
+
+  return outOfSyncBytes(last, node)
+}
+
+function linkTo({ replication }: Replica, node: string): PeerState | undefined {
+  return replication?.peers.find((peer) => peer.node === node && isLinked(peer))
 }

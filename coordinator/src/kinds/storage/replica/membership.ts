@@ -1,41 +1,103 @@
 /**
- * Keeps a volume's voters as they are while only offline nodes may have its latest writes. Adding
- * or removing a voter could then give quorum to stale replicas.
+ * Guards changes of a volume's voters. DRBD counts the vote of an empty replica, and fewer than
+ * three voters turn quorum off, so adding or removing a voter can give quorum to a stale replica.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { isConnected } from './connections.ts'
 import { replicasNewerThan } from './newer-data.ts'
+import { writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas } from './preconditions.ts'
+import { mayStillWrite } from './safety-rule.ts'
 
-/** The cause and the way out; undefined if an online replica is current, or none is usable. */
+/** Why the voters cannot change, and the way out. */
+export interface MembershipObstacle {
+  readonly problem: string
+  readonly remedy: string
+}
+
+/** Why the voters cannot change; undefined if a usable replica is current, or none exists. */
 export function whyMembershipFrozen(
   state: StateView,
   volume: Volume,
-): { readonly problem: string; readonly remedy: string } | undefined {
-  const copies = dataReplicas(volume)
-  const offline = copies
-    .map(({ node }) => node)
-    .filter((node) => !isOnline(state, node) && node !== volume.status.discardingNode)
-  const usable = copies.filter(({ node, phase }) => phase === 'Ready' && isOnline(state, node))
-  const newerNode = (replica: Replica): string | undefined =>
-    replicasNewerThan(state, volume, replica).find(({ node }) => offline.includes(node))?.node
-  if (offline.length === 0 || !usable[0] || !usable.every(newerNode)) return undefined
-  const [stale, newer] = [usable[0].node, newerNode(usable[0])]
+): MembershipObstacle | undefined {
+  const obstacles = usableReplicas(state, volume).map((one) => whyStale(state, volume, one))
+  if (obstacles[0] && obstacles.every(Boolean)) return obstacles[0]
+
+  // Only its lack of quorum keeps a stale replica that has been attached from writing.
+  const isAboutToWrite = ({ node, replication }: Replica): boolean =>
+    replication?.disk === 'UpToDate' &&
+    (replication.role !== 'Primary' || replication.quorum === false) &&
+    mayStillWrite(state, volume, node)
+
+  return dataReplicas(volume)
+    .filter(isAboutToWrite)
+    .map((one) => whyStale(state, volume, one) ?? whyAwaited(state, volume, one))
+    .find(Boolean)
+}
+
+/**
+ * Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless a voter may be added.
+ * `leaving` is the replica that it replaces.
+ */
+export function requireCurrentReplica(state: StateView, volume: Volume, leaving?: Replica): void {
+  // The new replica could sync from a stale one that is cut off, and form a quorum with it.
+  const isCutOff = (own: Replica): boolean =>
+    replicasNewerThan(state, volume, own).every(({ node }) => !isConnected(own, node))
+  const obstacle =
+    whyMembershipFrozen(state, volume) ??
+    usableReplicas(state, volume)
+      .filter((one) => one.node !== leaving?.node && isCutOff(one))
+      .map((one) => whyStale(state, volume, one))
+      .find(Boolean)
+  if (!obstacle) return
+
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `volume "${volume.meta.name}" cannot get a new replica: ${obstacle.problem}; ${obstacle.remedy}`,
+    { reason: 'breaks-redundancy' },
+  )
+}
+
+/** An offline writer goes on counting a removed voter, so the rest might never outvote it. */
+export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObstacle | undefined {
+  const node = volume.status.writers
+    ?.filter((writer) => writesNeedQuorum(state, volume, writer))
+    .find(({ node }) => !isOnline(state, node) && mayStillWrite(state, volume, node))?.node
+  if (node === undefined) return undefined
+
   return {
-    problem: `${newer} may have writes that ${stale} lacks`,
-    remedy: `bring ${newer} back, or discard those writes: keelson volume attach ${volume.meta.name} --node ${stale} --force`,
+    problem: `its vote counts while ${node} is offline and may still write`,
+    remedy: `bring ${node} back or, if it is powered off: keelson node confirm-off ${node}`,
   }
 }
 
-/** Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless a voter may be added. */
-export function requireCurrentReplica(state: StateView, volume: Volume): void {
-  const frozen = whyMembershipFrozen(state, volume)
-  if (!frozen) return
-  throw new KeelsonError(
-    'FAILED_PRECONDITION',
-    `volume "${volume.meta.name}" cannot get a new replica: ${frozen.problem}; ${frozen.remedy}`,
-    { reason: 'breaks-redundancy' },
+function usableReplicas(state: StateView, volume: Volume): readonly Replica[] {
+  return dataReplicas(volume).filter(
+    ({ node, phase }) => phase === 'Ready' && isOnline(state, node),
   )
+}
+
+function whyStale(state: StateView, volume: Volume, own: Replica): MembershipObstacle | undefined {
+  const newer = replicasNewerThan(state, volume, own).find(({ evidence }) => evidence !== 'Awaited')
+  if (!newer) return undefined
+
+  const problem = `${newer.node} may have writes that ${own.node} lacks`
+  if (usableReplicas(state, volume).some(({ node }) => node === newer.node)) {
+    return { problem, remedy: `restore the replication link between ${newer.node} and ${own.node}` }
+  }
+
+  const force = `keelson volume attach ${volume.meta.name} --node ${own.node} --force`
+  return { problem, remedy: `bring ${newer.node} back, or discard those writes: ${force}` }
+}
+
+function whyAwaited(
+  state: StateView,
+  volume: Volume,
+  own: Replica,
+): MembershipObstacle | undefined {
+  const [awaited] = replicasNewerThan(state, volume, own)
+  return awaited && { problem: awaited.words, remedy: 'try again shortly' }
 }

@@ -112,7 +112,7 @@ export function beginMove(
   const subject = `volume/${volume.meta.name}`
   const hasData = isDiskful(leaving)
   const offline = leaving.drbdNodeId === undefined
-  if (!offline) requireCurrentReplica(state, volume)
+  if (!offline) requireCurrentReplica(state, volume, leaving)
   const needs = targetNeeds(state, volume, leaving, snapshots)
   const allowed = hasData ? withTargetAllowed(volume, request) : volume
   const { place, report } = placeMovedReplica(state, allowed, leaving, { ...request, needs })

@@ -153,8 +153,10 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   const vm = [...state.nodeIndex.vmsOf(volume.meta.name)]
     .sort()
     .find((name) => state.virtualMachines.get(name)?.status.node === node)
-  if (!vm && !isUsedOn(volume, node))
-    return [{ reason: `the replicas to catch up with ${node}`, node }]
+  if (!vm && !isUsedOn(volume, node)) {
+    const remedy = whyNotRemovable(state, volume, source)?.remedy
+    return [{ reason: `the replicas to catch up with ${node}`, node, ...(remedy && { remedy }) }]
+  }
   const remedy = vm
     ? `keelson vm move ${vm}`
     : `keelson volume detach ${volume.meta.name} --node ${node}`

@@ -1,99 +1,91 @@
-/** Determines which replicas may have newer data than others, from each node's last report. */
-import { formatSize, isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
+/** Names the replicas that may have writes which another one lacks. */
+import { formatSize, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, type StateView } from '../../../state/index.ts'
-import { isOnline } from '../../common/lookup.ts'
-import { isConnected, isOutdatedAndDisconnected, outOfSyncBytes } from './connections.ts'
-import { holdersOfMissedWrites } from './missed-writes.ts'
+import { hasComparedWith, unsentBytes } from './connections.ts'
+import { isJudgedAfter, reportsWritesFor, rivalsOf } from './current-replicas.ts'
+import { isFresh } from './epochs.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
-import { supersedesByQuorum } from './reported-quorum.ts'
+import { dataReplicas, isCurrent } from './preconditions.ts'
+import { applySafetyRule } from './safety-rule.ts'
 
-/** A replica that may have been written while disconnected from another. */
+/** A replica that may have been written without another. */
 export interface NewerReplica {
   readonly node: string
   /** What is known of the difference, as a part of a sentence. */
   readonly words: string
-  /** No report shows a difference, but none rules it out. */
-  readonly isUnreported?: boolean
+  /** DRBD reports a difference; nothing rules one out; or the next report will tell. */
+  readonly evidence: 'Reported' | 'Missing' | 'Awaited'
 }
 
-/** Replicas that were or could have been written while disconnected from this one. */
+/** The replicas that may have writes which this one lacks; none if it is provably current. */
 export function replicasNewerThan(
   state: StateView,
-  volume: Volume,
-  own: Replica,
+  given: Volume,
+  replica: Replica,
 ): readonly NewerReplica[] {
-  const reported = reportedNewerThan(state, volume, own)
-  const unreported = holdersOfMissedWrites(volume, own)
-    .filter(
-      ({ lastWords, node, phase }) => lastWords || phase === 'Unknown' || !isOnline(state, node),
-    )
-    .filter(({ node }) => reported.every((one) => one.node !== node))
-    .map(({ node }) => ({
-      node,
-      words: `${node} may have been written while ${own.node} was out of contact`,
-      isUnreported: true,
-    }))
-  return [...reported, ...unreported]
+  const volume = applySafetyRule(state, given)
+  const own = volume.status.replicas.find(({ node }) => node === replica.node) ?? replica
+
+  const reported = connectedReplicas(state, volume)
+    .filter((other) => rivalsOf(volume, own).includes(other))
+    .flatMap((other): NewerReplica | [] => {
+      const words = describeReportedWrites(state, volume, own, other)
+      return words === undefined ? [] : { node: other.node, words, evidence: 'Reported' }
+    })
+
+  const possible = isCurrent(own) ? awaitedProof(volume, own) : missingProof(state, volume, own)
+  return [...reported, ...possible.filter(({ node }) => reported.every((one) => one.node !== node))]
 }
 
-/** For an offline node, or one that is back but cannot report yet, its last report counts. */
-function reportedNewerThan(
+/** Whether another replica has every write that this one has. */
+export function hasNewestData(state: StateView, volume: Volume, leaving: Replica): boolean {
+  return dataReplicas(volume).some((other) => {
+    const isComplete = other.replication
+      ? other.replication.disk === 'UpToDate'
+      : other.phase === 'Ready' || other.phase === 'Unknown'
+    if (other === leaving || !isComplete) return false
+
+    return replicasNewerThan(state, volume, other).every(({ node }) => node !== leaving.node)
+  })
+}
+
+function describeReportedWrites(
   state: StateView,
   volume: Volume,
   own: Replica,
-): readonly NewerReplica[] {
-  return connectedReplicas(state, volume).flatMap((now) => {
-    const other = { ...now, ...now.lastWords }
-    if (now === own || !isDiskful(other)) return []
-    const unsent = describeUnsentWrites(state, volume, other, own)
-    if (unsent !== undefined) return { node: other.node, words: unsent }
-    if (supersedesByQuorum(state, volume, own, now)) return []
-    if (!isOutdatedAndDisconnected(own) && wereConnected(own, other)) return []
-    const { node, replication, reportedAt = 0 } = other
-    if (replication?.disk !== 'UpToDate') return []
-    if (isConnected(other, own.node) && !wasOnlySyncSource(other, own)) return []
-    // A node that does not list this peer had a different one, and tracks no out-of-sync data for
-    // it.
-    const isCounted = replication.peers.some((peer) => peer.node === own.node)
-    const differs = outOfSyncBytes(other, own.node)
-    const isSame = isCounted && replication.role !== 'Primary' && differs === 0
-    if (isSame && !isOutdatedAndDisconnected(own)) return []
-    const since = new Date(reportedAt).toISOString()
-    const much = differs > 0 ? `${formatSize(differs)} differ` : 'the amount out of sync is unknown'
-    return { node, words: `${node} continued without it and was last seen at ${since}: ${much}` }
-  })
+  other: Replica,
+): string | undefined {
+  const bytes = unsentBytes(other, own.node)
+  if (bytes === 0) return describeUnsentWrites(state, volume, { ...other, ...other.lastWords }, own)
+
+  if (isCurrent(own) && !reportsWritesFor(state, other, own)) return undefined
+
+  const since = new Date((other.lastWords ?? other).reportedAt ?? 0).toISOString()
+  return `${other.node} continued without it and was last seen at ${since}: ${formatSize(bytes)} differ`
 }
 
-/**
- * Whether `source` last reported syncing `target` with writes that no other replica had. The target
- * may then have finished its sync from a stale replica.
- */
-function wasOnlySyncSource({ replication }: Replica, target: Replica): boolean {
-  const peers = replication?.peers ?? []
-  return (
-    !peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate') &&
-    peers.some((peer) => peer.node !== target.node && peer.outOfSyncBytes > 0)
+function missingProof(state: StateView, volume: Volume, own: Replica): readonly NewerReplica[] {
+  const rivals = rivalsOf(volume, own)
+  const uncompared = rivals.filter(
+    ({ node }) => !isFresh(state, own) || !hasComparedWith(own, node),
   )
+
+  // A current replica has every write. If there is none, the newest data can be on any replica.
+  const holders = [rivals.filter(isCurrent), uncompared].find(({ length }) => length > 0) ?? rivals
+
+  return holders.map(({ node }) => ({
+    node,
+    words: `${node} may have been written while ${own.node} was out of contact`,
+    evidence: 'Missing',
+  }))
 }
 
-/** Whether another node has everything that this one has, as far as anybody knows. */
-export function hasNewestData(state: StateView, volume: Volume, leaving: Replica): boolean {
-  return volume.status.replicas.some((other) => {
-    if (other === leaving || !isDiskful(other) || other.phase === 'Deleting') return false
-    const isWhole = other.replication
-      ? other.replication.disk === 'UpToDate'
-      : other.phase === 'Ready' || other.phase === 'Unknown'
-    return (
-      isWhole && !replicasNewerThan(state, volume, other).some(({ node }) => node === leaving.node)
-    )
-  })
-}
+function awaitedProof(volume: Volume, own: Replica): readonly NewerReplica[] {
+  const writer = volume.status.writers?.find(
+    (one) => one.stage === 'Released' && !isJudgedAfter(volume, own, one),
+  )
+  if (!writer) return []
 
-/**
- * Whether two nodes were connected according to the later of their reports: a node that crashed
- * never reported the disconnect.
- */
-function wereConnected(one: Replica, other: Replica): boolean {
-  const isLater = (one.reportedAt ?? 0) >= (other.reportedAt ?? 0)
-  return isLater ? isConnected(one, other.node) : isConnected(other, one.node)
+  const words = `${own.node} has not reported since the volume was detached from ${writer.node}`
+  return rivalsOf(volume, own).map(({ node }) => ({ node, words, evidence: 'Awaited' }))
 }

@@ -34,6 +34,11 @@ export function hasSynced(replica: Replica): boolean {
   return replication.disk === 'UpToDate' || replication.disk === 'Outdated'
 }
 
+/** Whether a data replica has every acknowledged write, as `current-replicas.ts` last judged. */
+export function isCurrent({ quorumHistory }: Replica): boolean {
+  return quorumHistory !== 'Absent' && quorumHistory !== 'Unsynced'
+}
+
 /** "n1 is Pending; n2 is Failed, why". */
 export function describeReplicaPhases(replicas: readonly Replica[]): string {
   return replicas

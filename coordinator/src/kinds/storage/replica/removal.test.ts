@@ -23,7 +23,7 @@ it('refuses to cancel a move whose target is the last reachable replica', async 
     prepare: [...COPIED, 'node offline a', 'node offline b'],
   })
   await expect(script('operation cancel volume/v')).rejects.toThrow(
-    'needs its replica on d: b may have writes that d lacks',
+    'needs its replica on d: a may have writes that d lacks',
   )
 })
 

@@ -17,11 +17,13 @@ import {
 import { offlineWait, type Wait } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { whyMembershipFrozen } from './membership.ts'
+import { unsentBytes } from './connections.ts'
+import { whyMembershipFrozen, whyVoteNeeded } from './membership.ts'
 import { replicasNewerThan } from './newer-data.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
+import { mayStillWrite } from './safety-rule.ts'
 import { isTransferred } from './transfer.ts'
-import { connectedPeerOf, isUsedOn, mayStillWrite } from './unreachable-node.ts'
+import { connectedPeerOf, isUsedOn } from './unreachable-node.ts'
 import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
 
 /** The circumstances of a removal. */
@@ -66,12 +68,13 @@ export function whyNotRemovable(
     return isNew || isTransferred(state, volume)
       ? undefined
       : { problem: 'its transfer is incomplete' }
-  if (isNew && !hasSynced(replica)) return undefined
+  if (isNew && !hasSynced(replica)) return whyVoteNeeded(state, volume)
   if (canStartFromSnapshot(state, volume, others)) return undefined
   return (
     whyMembershipFrozen(state, volume) ??
     whyLastCurrent(state, volume, replica, others) ??
-    whyNeededForRedundancy(state, volume, replica, others)
+    whyNeededForRedundancy(state, volume, replica, others) ??
+    whyVoteNeeded(state, volume)
   )
 }
 
@@ -175,15 +178,28 @@ function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replic
 function whyLastCurrent(
   state: StateView,
   volume: Volume,
-  { node }: Replica,
+  leaving: Replica,
   others: readonly Replica[],
 ): RemovalObstacle | undefined {
+  const { node } = leaving
   const healthy = others.filter((one) => isHealthy(state, volume, one))
   if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
+  if (volume.status.discardingNode === node) return undefined
+
+  const problem = `${node} has changes that ${healthy[0].node} lacks`
   const isBehind = (one: Replica): boolean =>
     replicasNewerThan(state, volume, one).some((newer) => newer.node === node)
-  if (volume.status.discardingNode === node || !healthy.every(isBehind)) return undefined
-  return { problem: `${node} has changes that ${healthy[0].node} lacks` }
+  if (healthy.every(isBehind)) return { problem }
+
+  // Quorum says that these blocks were never acknowledged. A deletion is final, though, and DRBD
+  // can still compare the data of a node that is alive.
+  if (
+    isHealthy(state, volume, leaving) &&
+    healthy.every((one) => unsentBytes(leaving, one.node) > 0)
+  ) {
+    return { problem, remedy: `restore the replication link of ${node}, or power the node off` }
+  }
+  return undefined
 }
 
 function whyNeededForRedundancy(

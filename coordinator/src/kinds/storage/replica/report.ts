@@ -17,11 +17,12 @@ import { touchNodes, withStatus } from './volume-record.ts'
 
 /** The replica with a report of its node. */
 export function replicaWithReport(replica: Replica, item: ObservedReplica, now: number): Replica {
-  const { lastWords: _, replication: __, ...before } = replica
+  const { lastWords: _, replication: __, reportedEpoch: ___, ...before } = replica
   const lastWords = knowsData(item) ? undefined : lastWordsOf(replica)
   const seen = {
     ...phaseOf(replica, item),
     reportedAt: now,
+    ...(item.epoch !== undefined && { reportedEpoch: item.epoch }),
     ...(item.replication && { replication: item.replication }),
     ...(lastWords && { lastWords }),
   }

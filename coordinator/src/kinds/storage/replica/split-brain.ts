@@ -15,9 +15,8 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
-import { isConnected, outOfSyncBytes } from './connections.ts'
+import { isConnected, isQuorate, outOfSyncBytes } from './connections.ts'
 import { dataReplicas } from './preconditions.ts'
-import { isQuorate } from './reported-quorum.ts'
 import { isUsedOn } from './unreachable-node.ts'
 import {
   putVolume,

@@ -24,7 +24,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
-import { trackMissedWrites } from './missed-writes.ts'
+import { applySafetyRule } from './safety-rule.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
 export const VOLUME_OPERATION_SUBJECT: Pick<OperationType<Volume>, 'find' | 'put'> = {
@@ -135,7 +135,9 @@ export function putVolume(draft: Draft, wanted: Volume): void {
   const { attachments = [], conditions, discardingNode, replicas } = wanted.status
   // Who has no replica any more, or drops it, has no changes to give up.
   const loser = replicas.find((one) => one.node === discardingNode && one.phase !== 'Deleting')
-  const volume = trackMissedWrites(draft.state, withStatus(wanted, { discardingNode: loser?.node }))
+  const volume = applySafetyRule(draft.state, withStatus(wanted, { discardingNode: loser?.node }))
+  announceEpochs(draft, volume)
+
   const phase = phaseOfVolume(volume)
   const left = conditions.filter(({ type }) => {
     if (type.startsWith(DETACHING_FROM))
@@ -144,6 +146,16 @@ export function putVolume(draft: Draft, wanted: Volume): void {
     return type !== HEALED || phase !== 'Ready'
   })
   draft.put('volume', name, withStatus(volume, { phase, conditions: left }))
+}
+
+/** A replica's epoch is part of its node's desired state. A new replica is announced anyway. */
+function announceEpochs(draft: Draft, volume: Volume): void {
+  const stored = draft.state.volumes.get(volume.meta.name)
+
+  for (const { epoch, node, role } of volume.status.replicas) {
+    const before = stored && findReplica(stored, node)
+    if (before?.role === role && before.epoch !== epoch) draft.touchNode(node)
+  }
 }
 
 /** The class's rules where the request leaves a choice; NOT_FOUND if there is no such class. */

@@ -4,6 +4,7 @@ import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/
 import {
   type Draft,
   needsLocalReplica,
+  needsQuorum,
   parkedNode,
   replicationAddressProblem,
   replicationProfileOf,
@@ -14,9 +15,9 @@ import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
 import { isConnected, isOutdatedAndDisconnected } from '../replica/connections.ts'
-import { acceptAsCurrent } from '../replica/missed-writes.ts'
-import { replicasNewerThan } from '../replica/newer-data.ts'
+import { type NewerReplica, replicasNewerThan } from '../replica/newer-data.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
+import { acceptAsCurrent } from '../replica/safety-rule.ts'
 import { withStatus } from '../replica/volume-record.ts'
 
 /** Maximum nodes per volume, including those that have not released it yet. */
@@ -56,7 +57,7 @@ export function withUsableReplica(
   if (!isDiskful(own)) return volume
   if (own.phase !== 'Ready' && !isOutdatedAndDisconnected(own) && !isInUse(own))
     refuseUnready(volume, own)
-  const newer = replicasNewerThan(draft.state, volume, own)
+  const newer = obstaclesToUse(draft.state, volume, own)
   if ((newer.length > 0 || isOutdatedAndDisconnected(own)) && !force)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
@@ -64,20 +65,31 @@ export function withUsableReplica(
       {
         reason: 'breaks-redundancy',
         details: [
-          ...newer.map(({ words }) => words),
+          ...new Set(newer.map(({ words }) => words)),
           ...newer.slice(0, 1).map((one) => `attach it on ${one.node}, or bring that node back`),
           ...forceHint(draft.state, volume, node, newer),
         ],
       },
     )
-  const lost = new Set([...silenced, ...newer.flatMap((one) => (one.isUnreported ? [] : one.node))])
+  const lost = new Set([
+    ...silenced,
+    ...newer.flatMap((one) => (one.evidence === 'Reported' ? one.node : [])),
+  ])
   const losers = replicas.filter((one) => isDiskful(one) && lost.has(one.node))
   if (losers.length > 1)
     refuseVolume(volume, `has newer data on ${losers.length} nodes; attach it on one of them`)
-  const loser = losers[0] ?? newer[0]
-  const accepted = acceptAsCurrent(volume, node)
+  const loser = losers[0] ?? newer.find((one) => !isConnected(own, one.node))
+  const accepted = newer.length > 0 ? acceptAsCurrent(volume, own) : volume
   if (!loser && discardingNode !== node) return accepted
   return withStatus(accepted, { discardingNode: loser?.node })
+}
+
+/** An attach need not wait for a report if quorum keeps DRBD from promoting stale data anyway. */
+function obstaclesToUse(state: StateView, volume: Volume, own: Replica): readonly NewerReplica[] {
+  const isGuarded = needsQuorum(state, volume) && !volume.status.isQuorumUntrusted
+  return replicasNewerThan(state, volume, own).filter(
+    ({ evidence }) => evidence !== 'Awaited' || !isGuarded,
+  )
 }
 
 /**
@@ -89,7 +101,7 @@ function refuseOldSource(state: StateView, volume: Volume, node: string): void {
   const counts = (one: { readonly node: string }) => one.node !== discardingNode
   for (const copy of replicas.filter((one) => isDiskful(one) && counts(one))) {
     if (copy.phase !== 'Ready' || !isOnline(state, copy.node)) continue
-    const [newer] = replicasNewerThan(state, volume, copy).filter(counts)
+    const [newer] = obstaclesToUse(state, volume, copy).filter(counts)
     if (!newer) continue
     const { name } = volume.meta
     throw new KeelsonError(

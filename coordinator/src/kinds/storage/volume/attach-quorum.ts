@@ -1,14 +1,15 @@
 /**
- * Refuses to attach a volume on a node without quorum unless forced, because DRBD does not promote
- * such a node.
+ * Decides when to override quorum for an attachment, because DRBD does not promote a node without
+ * it.
  */
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
-import { isConnected } from '../replica/connections.ts'
+import { isConnected, isQuorate } from '../replica/connections.ts'
+import { replicasNewerThan } from '../replica/newer-data.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
-import { isQuorate } from '../replica/reported-quorum.ts'
+import { isConfirmedOff } from '../replica/unreachable-node.ts'
 
 /** Whether the node has no quorum. A diskless node takes its quorum from the diskful ones. */
 export function lacksQuorumOn(state: StateView, volume: Volume, node: string): boolean {
@@ -20,8 +21,8 @@ export function lacksQuorumOn(state: StateView, volume: Volume, node: string): b
 }
 
 /**
- * Raises FAILED_PRECONDITION unless `force` may promote a node that has no quorum: it must have
- * data, and every replica that it does not reach must be offline.
+ * Raises FAILED_PRECONDITION unless a node without quorum may be promoted. Every replica that it
+ * does not reach must be offline. Without `force`, they must be fenced and the node current.
  */
 export function requireQuorumOverride(
   state: StateView,
@@ -40,8 +41,20 @@ export function requireQuorumOverride(
   const repair = `restore the replication link to ${nodes}`
   if (quorate) refuseVolume(volume, problem, `${repair}, or use ${quorate.node}, which has quorum`)
   if (missing.some((one) => isOnline(state, one.node))) refuseVolume(volume, problem, repair)
+
   const isPrimary = own.replication?.role === 'Primary'
   if (force && !isPrimary) return
+
+  // Quorum guards against stale data and a second writer. After a clean shutdown, the coordinator
+  // can rule out the first, and fencing rules out the second.
+  if (!isPrimary && missing.length > 0 && replicasNewerThan(state, volume, own).length === 0) {
+    const unfenced = missing.find((one) => !isConfirmedOff(state, volume, one.node))?.node
+    if (unfenced === undefined) return
+
+    const confirm = `if ${unfenced} is powered off: keelson node confirm-off ${unfenced}`
+    refuseVolume(volume, problem, `bring ${nodes} back online`, confirm)
+  }
+
   const detach = isPrimary ? `keelson volume detach ${name}, then ` : ''
   refuseVolume(
     volume,

@@ -9,7 +9,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
-import { mayHaveMissedWrites } from '../replica/missed-writes.ts'
+import { isCurrent } from '../replica/preconditions.ts'
 import {
   putVolume,
   requireAvailable,
@@ -40,8 +40,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const overridesQuorum = lacksQuorumOn(state, volume, node)
   const isRepeated = own && (own.expiresAt === undefined || sharedMs === 0)
   const overridesDistrust =
-    command.force &&
-    volume.status.replicas.some((one) => one.node === node && mayHaveMissedWrites(one))
+    command.force && volume.status.replicas.some((one) => one.node === node && !isCurrent(one))
   if (isRepeated && !overridesQuorum && !overridesDistrust) {
     cancelDetach(draft, name, node)
     return draft.decision({ name })
@@ -71,7 +70,10 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const { discardingNode } = usable.status
   const isLoss = discardingNode !== undefined && discardingNode !== volume.status.discardingNode
   const loss = isLoss ? `; newer writes on ${discardingNode} are discarded` : ''
-  const forced = overridesQuorum ? ', forced without quorum' : ''
+  const override = command.force
+    ? ', forced without quorum'
+    : ', without quorum: the missing replicas are fenced'
+  const forced = overridesQuorum ? override : ''
   const type = isLoss || overridesQuorum ? 'Warning' : 'Normal'
   draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${forced}${loss}`)
   return draft.decision({ name })

@@ -2,12 +2,14 @@
  * Ensures that a volume is attached elsewhere only after every possible writer has detached or is
  * fenced.
  */
-import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import type { Replica, Volume } from '@keelson/shared/model'
+import { membershipOf, type StateView } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
-import { connectedPeerOf, isConfirmedOff, lacksMajority } from '../replica/unreachable-node.ts'
+import { isOutvoted } from '../replica/possible-writers.ts'
+import { applySafetyRule, findWriter } from '../replica/safety-rule.ts'
+import { connectedPeerOf, isConfirmedOff, isUsedOn } from '../replica/unreachable-node.ts'
 
 /**
  * Requires that no other node uses or might use the volume. Returns the unreachable nodes that used
@@ -20,12 +22,14 @@ export function requireUnused(
 ): readonly string[] {
   const { attachments = [], discardingNode, replicas } = volume.status
   const attached = attachments.map((one) => one.node)
-  // The removal guard retires the replica of an offline node only once it cannot write.
+
+  // The last report of a retired replica stays in the record until its node returns.
   const isRetired = (one: Replica): boolean =>
-    isDiskful(one) && one.phase === 'Deleting' && !isOnline(state, one.node)
-  const primary = replicas.filter((one) => one.replication?.role === 'Primary' && !isRetired(one))
-  const users = new Set([...attached, ...primary.map((one) => one.node)])
+    one.phase === 'Deleting' && !isOnline(state, one.node) && !findWriter(volume, one.node)
+  const using = replicas.filter((one) => isUsedOn(volume, one.node) && !isRetired(one))
+  const users = new Set([...attached, ...using.map((one) => one.node)])
   users.delete(node)
+
   const silenced: string[] = []
   for (const user of users) {
     if (state.nodes.get(user)?.status.phase === 'Online')
@@ -57,13 +61,14 @@ export function isWriterFenced(state: StateView, volume: Volume, node: string): 
   return isConfirmedOff(state, volume, node) || areWritesReplicated(state, volume, node)
 }
 
-/**
- * Whether a lost node cannot write, and others have all that it has: it lacks a majority, and no
- * write counted before it was there.
- */
-export function areWritesReplicated(state: StateView, volume: Volume, node: string): boolean {
-  const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
-  return policy?.protocol !== 'A' && lacksMajority(state, volume, node)
+/** Whether a lost node is outvoted: it cannot write, and a current replica has all its writes. */
+export function areWritesReplicated(state: StateView, given: Volume, node: string): boolean {
+  const volume = applySafetyRule(state, given)
+
+  // A VM can be assigned to a node before its volumes are attached there.
+  const memberships = [membershipOf(state, volume)]
+  const writer = findWriter(volume, node) ?? { node, stage: 'Released', memberships }
+  return isOutvoted(state, volume, writer)
 }
 
 /** FAILED_PRECONDITION, reason `in-use`: the node's state is unknown. */

@@ -11,7 +11,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isEvictableImageCache } from '../image-copy/index.ts'
-import { trackMissedWrites } from '../replica/missed-writes.ts'
+import { applySafetyRule } from '../replica/safety-rule.ts'
 import { putVolume, withStatus } from '../replica/volume-record.ts'
 import { markDeleting } from './volume.ts'
 
@@ -31,7 +31,7 @@ export function decideRefreshVolumes(
       markDeleting(draft, volume)
       continue
     }
-    const next = withVerdict(draft, trackMissedWrites(state, withLostReplicas(state, volume)))
+    const next = withVerdict(draft, applySafetyRule(state, withLostReplicas(state, volume)))
     if (next !== volume) putVolume(draft, next)
   }
   return draft.decision({ name: '' })

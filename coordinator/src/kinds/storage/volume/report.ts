@@ -14,10 +14,10 @@ import type { Draft } from '../../../state/index.ts'
 import { isImageCopy, removeImageCacheEntry } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { firstFree } from '../replica/allocation.ts'
-import { trackMissedWrites } from '../replica/missed-writes.ts'
 import { volumeMove } from '../replica/move.ts'
 import { followOutOfSync } from '../replica/out-of-sync.ts'
 import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
+import { applySafetyRule } from '../replica/safety-rule.ts'
 import { updateSplitBrainCondition } from '../replica/split-brain.ts'
 import { withTransferReport } from '../replica/transfer.ts'
 import { volumeVerify, withVerifyResult } from '../replica/verify.ts'
@@ -61,11 +61,15 @@ export function recordReplica(
     next,
   )
   const known = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(told, node, item))
-  if (known === volume && sameReport(next, replica)) return
+
+  // Even an unchanged report can be news, because it ends a gap.
+  const isUnchanged = known === volume && sameReport(next, replica)
   const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))
-  const reconnected = isFirst ? node : undefined
-  const tracked = trackMissedWrites(draft.state, withStatus(known, { replicas }), reconnected)
-  putReportedVolume(draft, known, tracked.status.replicas)
+  const reported = isUnchanged ? volume : withStatus(known, { replicas })
+  const judged = applySafetyRule(draft.state, reported, isFirst ? node : undefined)
+  if (judged === volume) return
+
+  putReportedVolume(draft, judged, judged.status.replicas)
   if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
   const subject = `volume/${volume.meta.name}`
   if (next.phase === replica.phase) return

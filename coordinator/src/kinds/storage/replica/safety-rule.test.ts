@@ -150,16 +150,13 @@ it.each<[string, Report, Report, string | undefined]>([
   expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(refusal)
 })
 
-it('accepts a forced attach on the survivor of two attached nodes', async () => {
+it('heals from the survivor of two attached nodes', async () => {
   const cluster = await attachedOnA()
   cluster.run('AttachVolume', 'v', { volume: 'v', node: 'b', sharedMs: 600_000, force: false })
   report(cluster, 'bc', { without: 'a' })
   await loseA(cluster)
   heal(cluster)
   report(cluster, 'b', { without: 'a', isFirst: true })
-  cluster.settle()
-  expect(cluster.state.runningOperations()).toHaveLength(1)
-  await cluster.script('volume attach v --node b --force')
   cluster.settle()
   expect(cluster.state.runningOperations()).toEqual([])
 })
@@ -180,8 +177,9 @@ it('keeps a lost source whose target finished syncing from a stale replica', asy
 
 it('distrusts a stale replica that has quorum only because quorum was off for a while', async () => {
   const cluster = await attachedOnA('three nodes')
+  await cluster.script('volume move v --from a --to c')
   report(cluster, 'b', { without: 'ac', quorum: false })
-  await cluster.script('volume move v --from a --to c', 'operation cancel volume/v')
+  await cluster.script('operation cancel volume/v')
   cluster.run('RecordObserved', 'c', { node: 'c', observed: nextReport(cluster.state, 'c') })
   cluster.run('HealVolume', 'v', { volume: 'v', node: '' })
   report(cluster, 'bc', { without: 'a' })

@@ -1,0 +1,168 @@
+/**
+ * Applies the rule for who may write and who is current to a volume's record. The rule is stated in
+ * docs/explanation/replica-safety.md, and test/model checks it.
+ */
+import {
+  isLinked,
+  type PossibleWriter,
+  type Replica,
+  sameData,
+  type Volume,
+} from '@keelson/shared/model'
+import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
+import { isConnected, seesUpToDate } from './connections.ts'
+import { isJudgedAfter, isVouchedFor, judgeReplicas, withCurrent } from './current-replicas.ts'
+import { withNewEpoch } from './epochs.ts'
+import { hasAppliedMembership, isOutvoted, nextWriters } from './possible-writers.ts'
+import { dataReplicas, isCurrent } from './preconditions.ts'
+import { isConfirmedOff } from './unreachable-node.ts'
+
+/**
+ * The volume with its epochs, possible writers and current replicas brought up to date; the same
+ * object if nothing changes. `reconnected` names a node whose agent has just begun a session.
+ */
+export function applySafetyRule(state: StateView, given: Volume, reconnected?: string): Volume {
+  if (given.status.replicas.every(({ drbdNodeId }) => drbdNodeId === undefined)) return given
+
+  let volume = recordReconfiguration(state, given)
+  volume = updateWriters(state, volume)
+
+  if (volume.status.initialized) {
+    volume = withQuorumTrust(volume, isQuorumTrusted(volume) && !hasEmptyVoter(volume))
+    volume = judgeReplicas(state, volume, reconnected)
+    volume = withQuorumTrust(volume, isQuorumTrusted(volume) || areAllInSync(state, volume))
+  }
+  volume = forgetReleasedWriters(volume)
+
+  return sameData(volume.status, given.status) ? given : volume
+}
+
+/** The node's entry among the volume's possible writers, unless it has released the volume. */
+export function findWriter({ status }: Volume, node: string): PossibleWriter | undefined {
+  return status.writers?.find((one) => one.node === node && one.stage !== 'Released')
+}
+
+/** Whether the node is a possible writer that is neither fenced nor outvoted. */
+export function mayStillWrite(state: StateView, given: Volume, node: string): boolean {
+  const volume = applySafetyRule(state, given)
+  const writer = findWriter(volume, node)
+  if (!writer || volume.status.discardingNode === node) return false
+
+  return !isConfirmedOff(state, volume, node) && !isOutvoted(state, volume, writer)
+}
+
+/** Makes the data on a node the volume's data, for an administrator who gives up newer writes. */
+export function acceptAsCurrent(volume: Volume, own: Replica): Volume {
+  const accepted = withCurrent(volume, ({ node }) => node === own.node || seesUpToDate(own, node))
+  return withQuorumTrust(accepted, false)
+}
+
+/** Reacts to a transaction that attaches the volume to another node, or changes its quorum. */
+function recordReconfiguration(state: StateView, volume: Volume): Volume {
+  const stored = state.volumes.get(volume.meta.name)
+  if (stored === volume) return volume
+  if (!stored) return withQuorumTrust(volume, false)
+
+  const attached = (volume.status.attachments ?? []).filter(
+    ({ attachedAt, node }) =>
+      !stored.status.attachments?.some((one) => one.node === node && one.attachedAt === attachedAt),
+  )
+  const changesQuorum =
+    !sameData(quorumSettings(state, stored), quorumSettings(state, volume)) ||
+    attached.some(({ overridesQuorum }) => overridesQuorum)
+  if (!changesQuorum && attached.length === 0) return volume
+
+  // The change makes all reports old, and can suspend quorum, so keep the verdict that allowed it.
+  const before = applySafetyRule(state, stored)
+  const writers = (volume.status.writers ?? before.status.writers ?? []).map((writer) => {
+    const known = findWriter(before, writer.node)
+    return known && isOutvoted(state, before, known) ? { ...writer, wasOutvoted: true } : writer
+  })
+
+  const changed = withNewEpoch(state, withWriters(volume, writers), () => true)
+  return changesQuorum ? withQuorumTrust(changed, false) : changed
+}
+
+function quorumSettings(state: StateView, volume: Volume): object {
+  const voters = votersOf(state, volume).map(({ node, role }) => `${node} ${role}`)
+  return { voters: voters.sort(), hasQuorum: needsQuorum(state, volume) }
+}
+
+function updateWriters(state: StateView, before: Volume): Volume {
+  const writers = nextWriters(state, before)
+  let volume = withWriters(before, writers)
+
+  for (const writer of writers) {
+    const earlier = findWriter(before, writer.node)
+
+    // The writer has to acknowledge its detach.
+    if (earlier?.stage === 'Attached' && writer.stage === 'Detaching') {
+      volume = withNewEpoch(state, volume, ({ node }) => node === writer.node)
+    }
+
+    // Its last write may be newer than the reports of the replicas that it does not vouch for.
+    if (earlier && writer.stage === 'Released') {
+      const unknown = dataReplicas(volume).filter((one) => !isVouchedFor(volume, one, writer))
+      volume = withNewEpoch(state, volume, (one) => unknown.includes(one))
+    }
+  }
+
+  return volume
+}
+
+/** A released writer matters until every current replica has been judged after its last write. */
+function forgetReleasedWriters(volume: Volume): Volume {
+  const current = dataReplicas(volume).filter(isCurrent)
+  const matters = (writer: PossibleWriter): boolean =>
+    writer.stage !== 'Released' || !current.every((one) => isJudgedAfter(volume, one, writer))
+
+  return withWriters(volume, volume.status.writers?.filter(matters) ?? [])
+}
+
+/**
+ * Whether a replica without complete data may have voted for a writer. It can then give quorum to a
+ * stale replica, and finish its sync from that one.
+ */
+function hasEmptyVoter(volume: Volume): boolean {
+  const { replicas, writers = [] } = volume.status
+
+  return replicas.some((replica) => {
+    const { node, phase, quorumHistory, replication } = replica
+    if (phase === 'Deleting') return false
+    if (quorumHistory === 'Unsynced') return true
+
+    // Either end of the connection may be the only one to report it.
+    if (replication?.disk === 'Inconsistent') {
+      return writers.some((writer) => isConnected(replica, writer.node))
+    }
+    const feedsResync = replication?.peers.some(
+      (one) => isLinked(one) && one.disk === 'Inconsistent',
+    )
+    return feedsResync === true && findWriter(volume, node) !== undefined
+  })
+}
+
+/** Whether all data replicas are current and connected, so that none has a quorum of its own. */
+function areAllInSync(state: StateView, volume: Volume): boolean {
+  const copies = dataReplicas(volume)
+  const isInSync = (own: Replica): boolean =>
+    isCurrent(own) &&
+    hasAppliedMembership(state, volume, own) &&
+    copies.every((peer) => peer === own || seesUpToDate(own, peer.node))
+
+  return copies.every(isInSync)
+}
+
+function isQuorumTrusted({ status }: Volume): boolean {
+  return !status.isQuorumUntrusted
+}
+
+function withQuorumTrust(volume: Volume, isTrusted: boolean): Volume {
+  const { isQuorumUntrusted: _, ...status } = volume.status
+  return { ...volume, status: isTrusted ? status : { ...status, isQuorumUntrusted: true } }
+}
+
+function withWriters(volume: Volume, writers: readonly PossibleWriter[]): Volume {
+  const { writers: _, ...status } = volume.status
+  return { ...volume, status: writers.length > 0 ? { ...status, writers } : status }
+}
