@@ -1,0 +1,194 @@
+/** Sequences of faults that the rule in docs/explanation/replica-safety.md has to withstand. */
+import type { VolumeStatus } from '@keelson/shared/model'
+import { describe, expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+
+const ATTACH = { volume: 'v', sharedMs: 0, force: false }
+const MOVE = { volume: 'v', toPool: '' }
+
+function statusOf({ state }: Scenario, volume: string = 'v'): VolumeStatus {
+  return state().volumes.get(volume)!.status
+}
+
+function dataNodes(scenario: Scenario, volume?: string): string[] {
+  return statusOf(scenario, volume)
+    .replicas.filter(({ phase, role }) => role === 'Diskful' && phase !== 'Deleting')
+    .map(({ node }) => node)
+    .sort()
+}
+
+function isPrimary({ host }: Scenario, node: string): boolean {
+  return host(node).replicated.list()[0]?.role === 'Primary'
+}
+
+async function untilWritten({ until, world }: Scenario): Promise<void> {
+  const { count } = world.journal
+  await until(() => world.journal.count > count + 1)
+}
+
+/** The nodes of two data replicas and of their tiebreaker, if there is a third node. */
+type Pair = readonly [a: string, b: string, c: string]
+
+/** Creates a volume that healing leaves alone. */
+async function createPair(scenario: Scenario): Promise<Pair> {
+  await scenario.run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+  await scenario.createVolume('v', { replicas: 2 })
+
+  const [a, b, c] = statusOf(scenario).replicas.map(({ node }) => node)
+  return [a!, b!, c!]
+}
+
+describe.each([8, 9] as const)('DRBD %i without quorum', (drbd) => {
+  it('keeps a detached node as a writer until it acknowledges the detach', () =>
+    runScenario({ nodes: 2, drbd }, async (scenario) => {
+      const { attempt, faults, run, until, wait } = scenario
+      const [a, b] = await createPair(scenario)
+
+      // The coordinator never hears of the promotion.
+      faults.cutControlOneWay(a, 'mute')
+      await run('AttachVolume', { ...ATTACH, node: a })
+      await until(() => isPrimary(scenario, a))
+      faults.isolate(a)
+      await run('DetachVolume', { volume: 'v', node: a })
+
+      expect((await attempt('AttachVolume', { ...ATTACH, node: b }))?.reason).toBe('in-use')
+      await wait(30_000)
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: b })
+      expect(refusal?.message).toContain('may still write')
+
+      faults.repair()
+      await until(() => !statusOf(scenario).writers && statusOf(scenario).phase === 'Ready')
+      await wait(1_000)
+      await run('AttachVolume', { ...ATTACH, node: b })
+      await untilWritten(scenario)
+    }))
+})
+
+describe('a primary that has written alone and is cut off from replication', () => {
+  /** Returns the function that powers the stale replica's node on. */
+  async function writeAlone(scenario: Scenario, [a, b]: Pair): Promise<() => void> {
+    const { faults, run, wait } = scenario
+    await run('AttachVolume', { ...ATTACH, node: a })
+    await untilWritten(scenario)
+
+    const powerOn = faults.powerOff(b)
+    await wait(10_000)
+    await untilWritten(scenario)
+    faults.cutReplication(a)
+    return powerOn
+  }
+
+  it('prevents a new voter beside the stale replica', () =>
+    runScenario({}, async (scenario) => {
+      const [a, b, c] = await createPair(scenario)
+      const powerOn = await writeAlone(scenario, [a, b, c])
+      powerOn()
+      await scenario.wait(10_000)
+
+      const refusal = await scenario.attempt('MoveReplica', {
+        ...MOVE,
+        fromNode: a,
+        toNode: c,
+      })
+
+      expect(refusal?.message).toContain(
+        `${a} may have writes that ${b} lacks; restore the replication link`,
+      )
+    }))
+
+  it('keeps its replica when the stale one gains quorum from a new voter', () =>
+    runScenario({}, async (scenario) => {
+      const { attempt, faults, host, run, until, wait } = scenario
+      const [a, b, c] = await createPair(scenario)
+      const powerOn = await writeAlone(scenario, [a, b, c])
+      await run('MoveReplica', { ...MOVE, fromNode: b, toNode: c })
+      powerOn()
+      await until(() => host(c).replicated.list()[0]?.disk === 'UpToDate')
+
+      await run('DetachVolume', { volume: 'v', node: a })
+      await wait(3_000)
+      faults.powerOff(a)
+      await wait(20_000)
+
+      expect(host(c).replicated.list()[0]?.quorum).toBe(true)
+      for (const node of [b, c]) {
+        expect((await attempt('AttachVolume', { ...ATTACH, node }))?.message).toContain('outdated')
+      }
+
+      faults.repair()
+      await until(() => !statusOf(scenario).move)
+      expect(dataNodes(scenario)).toEqual([a, c].sort())
+    }))
+})
+
+it('does not rebuild from a replica that was isolated while a cancelled move had quorum off', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, faults, run, until, wait } = scenario
+    const [a, b, c] = await createPair(scenario)
+    const reconnect = faults.cutReplication(a)
+    await run('MoveReplica', { ...MOVE, fromNode: a, toNode: c })
+    await run('CancelOperation', { name: statusOf(scenario).move!.operation })
+    await until(() =>
+      statusOf(scenario).replicas.some((one) => one.role === 'TieBreaker' && one.phase === 'Ready'),
+    )
+
+    await run('AttachVolume', { ...ATTACH, node: c })
+    await untilWritten(scenario)
+    faults.powerOff(b)
+    await run('DetachVolume', { volume: 'v', node: c })
+    await wait(10_000)
+    reconnect()
+    await wait(10_000)
+
+    const refusal = await attempt('MoveReplica', { ...MOVE, fromNode: b, toNode: c })
+    expect(refusal?.message).toContain(`${b} may have writes that ${a} lacks`)
+  }))
+
+it.each([
+  { nodes: 3, replicas: 2 },
+  { nodes: 4, replicas: 2 },
+  { nodes: 4, replicas: 3 },
+])(
+  'fails over and heals $replicas replicas on $nodes nodes when writer and leader fail together',
+  ({ nodes, replicas }) =>
+    runScenario({ nodes }, async (scenario) => {
+      const { createVm, faults, isWriting, until, wait } = scenario
+      const lost = await createVm('web', replicas)
+
+      const restartCoordinator = faults.stopCoordinator()
+      faults.powerOff(lost)
+      await wait(5_000)
+      restartCoordinator()
+
+      await until(() => isWriting('web') && !dataNodes(scenario, 'web-root').includes(lost))
+      expect(dataNodes(scenario, 'web-root')).toHaveLength(replicas)
+    }),
+)
+
+it.each(['own', 'other'])("starts a VM after a shutdown without its %s replica's node", (which) =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, guestsOf, isWriting, run, until, wait } = scenario
+    await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+    const own = await createVm('web', 2)
+    const missing = dataNodes(scenario, 'web-root').find(
+      (node) => (node === own) === (which === 'own'),
+    )!
+    const connectedNodes = ['n1', 'n2', 'n3'].filter((node) => node !== missing)
+
+    await run('ShutDownCluster', { force: false })
+    await until(() => !statusOf(scenario, 'web-root').writers)
+    for (const node of [missing, ...connectedNodes]) faults.powerOff(node)
+    await wait(10_000)
+    faults.repair((nodes) => !nodes.includes(missing))
+    await wait(10_000)
+
+    await run('StartCluster', { connectedNodes, withoutNodes: [missing] })
+    await wait(10_000)
+    expect(guestsOf('web')).toEqual([])
+    await run('ConfirmNodeOff', { node: missing, why: '' })
+    await until(() => isWriting('web'))
+
+    faults.repair()
+    await until(() => statusOf(scenario, 'web-root').phase === 'Ready')
+  }),
+)
