@@ -4,6 +4,8 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Tier } from './parts.ts'
 
+const STDERR = 2
+
 /** Runs the demo tutorial and the Python example. */
 const WALKTHROUGHS = 'test/docs/walkthroughs'
 
@@ -139,12 +141,26 @@ export function installTools(paths: readonly string[], tier: Tier = 'integration
   if (missing.length === 0) return
   if (process.getuid?.() !== 0)
     throw new Error(`the suites need ${missing.join(', ')}, and root to install them`)
-  process.stderr.write(`installing ${missing.join(', ')}\n`)
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
-  // On a freshly booted machine, unattended upgrades may hold the lock.
-  const options = ['-qq', '-o', 'DPkg::Lock::Timeout=300']
-  const apt = (...args: string[]) =>
-    execFileSync('apt-get', [...args, ...options], { env, stdio: ['ignore', 'ignore', 'inherit'] })
-  apt('update')
-  apt('install', '--no-install-recommends', ...missing)
+
+  process.stderr.write(
+    `Installing Debian packages, with their services stopped and disabled: ${missing.join(', ')}\n`,
+  )
+  aptGet('update')
+  aptGet('install', '--yes', '--no-install-recommends', ...missing)
+}
+
+function aptGet(...args: string[]): void {
+  const options = [
+    '--quiet',
+    // On a freshly booted machine, unattended upgrades may hold the lock.
+    '--option=DPkg::Lock::Timeout=300',
+    // Tests start their own servers. Unlike a policy-rc.d, this path also keeps packages from
+    // enabling theirs, and leaves nothing to undo if the run is killed.
+    `--option=DPkg::Path=${import.meta.dirname}/no-services:/usr/sbin:/usr/bin:/sbin:/bin`,
+  ]
+
+  execFileSync('apt-get', [...options, ...args], {
+    env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
+    stdio: ['ignore', STDERR, STDERR],
+  })
 }

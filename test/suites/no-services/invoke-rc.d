@@ -1,0 +1,3 @@
+#!/bin/sh
+# Keeps a package's installation from starting its service.
+exit 0
