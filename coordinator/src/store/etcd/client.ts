@@ -177,11 +177,14 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
       const only = channelOver(chosen, { connectTimeoutMs: CONNECT_TIMEOUT_MS })
       return asUser((metadata) => callUnary(only, method, request, { metadata, timeoutMs }))
     },
-    factsOf(endpoint) {
+    async factsOf(endpoint) {
       const known = cache.get(endpoint)
       if (known && Date.now() - known.at < FACTS_MS) return known.facts
       const facts = readEndpointFacts(endpoint, own?.current(), CONNECT_TIMEOUT_MS)
       cache.set(endpoint, { at: Date.now(), facts })
+
+      // A failed read that stayed in the cache would hide a nearly full database for minutes.
+      if ((await facts).quotaBytes === undefined) cache.delete(endpoint)
       return facts
     },
     close: () => channel.close(),

@@ -3,13 +3,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { KVService } from '@keelson/shared/etcd-api'
-import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { sleep, systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Store, Transaction } from '../store.ts'
 import { createEtcdClient, type EtcdClient } from './client.ts'
 import { openEtcdStore } from './etcd.ts'
 import { startEtcd, type TestEtcd } from './fixture.ts'
 import { createSharedStore } from './leader-store.ts'
+import { readMembership } from './members.ts'
 import { rangeRequest } from './transactions.ts'
 
 const parts = { clock: systemClock, rng: systemRng }
@@ -89,7 +90,34 @@ describe('an etcd without space', () => {
     const answer = await fetch(url, { method: 'POST', body: JSON.stringify(body) })
     expect([path, answer.status]).toEqual([path, 200])
   }
-  const problem = async ({ status }: Store) => (await status()).members?.[0]?.problem
+
+  /** On a busy machine a probe can time out, which is a problem too, but says nothing of space. */
+  async function problem({ status }: Store): Promise<string> {
+    for (;;) {
+      const member = (await status()).members![0]!
+      if (member.quotaBytes !== undefined) return member.problem
+      await sleep(systemClock, 100)
+    }
+  }
+
+  it('has its quota read again after a probe has timed out', async () => {
+    etcd = await startEtcd('--quota-backend-bytes', '60000000')
+    const client = await connect()
+    const store = await openEtcdStore(client, parts)
+
+    etcd.signal('SIGSTOP')
+    const [facts, { members }] = await Promise.all([
+      client.factsOf(etcd.endpoint),
+      readMembership(client),
+    ])
+    etcd.signal('SIGCONT')
+
+    expect(facts.quotaBytes).toBeUndefined()
+    expect(members[0]!.problem).not.toBe('')
+    await expect.poll(() => client.factsOf(etcd.endpoint)).toMatchObject({ quotaBytes: 60_000_000 })
+    expect(await problem(store)).toBe('')
+    await store.close()
+  })
 
   it('is told of before, takes nothing more, and goes on when there is room', async () => {
     etcd = await startEtcd('--quota-backend-bytes', '60000000')
