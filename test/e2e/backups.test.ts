@@ -34,4 +34,4 @@ it('survives a killed coordinator, and restores from the target and its key alon
   await ask(`${connect} --key-file ${key} --read-only`)
   const { volume } = await ask('backup restore --all')
   expect(data.equals(await readFile(volume.status.replicas[0].devicePath))).toBe(true)
-}, 600_000)
+})

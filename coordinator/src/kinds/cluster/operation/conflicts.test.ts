@@ -11,6 +11,26 @@ import {
   type StoredCluster,
 } from '../../../testing/operations/index.ts'
 
+/** All other pairs run side by side. */
+const CONFLICTS: readonly string[] = [
+  'SnapshotCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone',
+  'VolumeResize excludes SnapshotCreate, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport',
+  'VolumeClone excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone',
+  'ReplicaAdd excludes SnapshotCreate, VolumeClone, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VolumeExport',
+  'VolumeVerify yields to VolumeResize, ReplicaAdd, VolumeMove, VolumeMigration, VolumeRollback',
+  'VolumeMove excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport',
+  'VolumeMigration excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue, VolumeExport',
+  'VolumeRollback excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, Rebalance, NodeDrain, PoolDrain, BackupCreate, VolumeExport',
+  'VirtualMachineMove excludes VolumeMigration, VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue',
+  'BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, VirtualMachineRollback, VirtualMachineClone',
+  'VirtualMachineRollback excludes VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue',
+  'VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport',
+  'VirtualMachineImport excludes VolumeRollback, PoolDrain',
+  'VirtualMachineReinstall excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineRescue',
+  'VirtualMachineRescue excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineReinstall',
+  'VolumeExport excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone',
+]
+
 const stores = new Map<string, StoredCluster>()
 const usesVm = (kind: OperationKind): boolean => kind.startsWith('VirtualMachine')
 
@@ -50,43 +70,30 @@ async function runPair(
   return isPreempted ? 'yields to' : 'allows'
 }
 
-it('every pair of operations is refused, or both end', { timeout: 300_000 }, async () => {
-  const lines: string[] = []
-  for (const first of OPERATION_KINDS) {
-    const results = new Map<OperationKind, string>()
-    for (const second of OPERATION_KINDS)
-      for (const cancelled of [undefined, 0, 1] as const) {
-        const result = await runPair(first, second, cancelled).catch((cause: Error) => {
-          throw new Error(`${first}, then ${second}, cancelling ${cancelled}`, { cause })
-        })
-        results.set(second, result)
-        if (result === 'excludes') break
-      }
-    for (const relation of ['excludes', 'yields to']) {
-      const kinds = OPERATION_KINDS.filter(
-        (kind) => kind !== first && results.get(kind) === relation,
-      )
-      if (kinds.length > 0) lines.push(`${first} ${relation} ${kinds.join(', ')}`)
-    }
+/** How a running operation reacts to the request for another. */
+async function relationOf(first: OperationKind, second: OperationKind): Promise<string> {
+  let relation = ''
+  for (const cancelled of [undefined, 0, 1] as const) {
+    relation = await runPair(first, second, cancelled).catch((cause: Error) => {
+      throw new Error(`${first}, then ${second}, cancelling ${cancelled}`, { cause })
+    })
+    if (relation === 'excludes') break
   }
-  expect(lines.join('\n')).toMatchInlineSnapshot(`
-    "SnapshotCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
-    VolumeResize excludes SnapshotCreate, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
-    VolumeClone excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
-    ReplicaAdd excludes SnapshotCreate, VolumeClone, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VolumeExport
-    VolumeVerify yields to VolumeResize, ReplicaAdd, VolumeMove, VolumeMigration, VolumeRollback
-    VolumeMove excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
-    VolumeMigration excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue, VolumeExport
-    VolumeRollback excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, Rebalance, NodeDrain, PoolDrain, BackupCreate, VolumeExport
-    VirtualMachineMove excludes VolumeMigration, VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
-    BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, VirtualMachineRollback, VirtualMachineClone
-    VirtualMachineRollback excludes VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone, VirtualMachineReinstall, VirtualMachineRescue
-    VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport
-    VirtualMachineImport excludes VolumeRollback, PoolDrain
-    VirtualMachineReinstall excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineRescue
-    VirtualMachineRescue excludes VolumeRollback, PoolDrain, VirtualMachineRollback, VirtualMachineReinstall
-    VolumeExport excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeMigration, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone"
-  `)
+  return relation
+}
+
+// The number of pairs grows quadratically, so each kind has a test and a time limit of its own.
+it.each(OPERATION_KINDS)('an operation during %s is refused, or both end', async (first) => {
+  const results = new Map<OperationKind, string>()
+  for (const second of OPERATION_KINDS) {
+    results.set(second, await relationOf(first, second))
+  }
+
+  const lines = ['excludes', 'yields to'].flatMap((relation) => {
+    const kinds = OPERATION_KINDS.filter((kind) => kind !== first && results.get(kind) === relation)
+    return kinds.length > 0 ? [`${first} ${relation} ${kinds.join(', ')}`] : []
+  })
+  expect(lines).toEqual(CONFLICTS.filter((line) => line.startsWith(`${first} `)))
 })
 
 describe('a verify', () => {
