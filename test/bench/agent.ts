@@ -1,10 +1,10 @@
 /** Benchmarks a local agent: time to the first report, and idle memory and CPU. */
+
 import { execFileSync } from 'node:child_process'
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClusterServiceService, NodeServiceService } from '@keelson/shared/api'
-import { freePort } from '@keelson/shared/testing'
-import { access, connect, start, temporaryDirectory, until } from '../programs/index.ts'
+import { startCluster } from '../programs/cluster.ts'
+import { access, connect, start, until } from '../programs/index.ts'
 import type { Note } from './figures.ts'
 import { median, timed } from './measure.ts'
 import { ROOT } from './versions.ts'
@@ -15,35 +15,15 @@ const REST_MS = Number(process.env.BENCH_REST_MS ?? 45_000)
 
 /** Measures the executable that hosts run, with a real coordinator. */
 export async function benchAgent(note: Note): Promise<void> {
-  await using temporary = await temporaryDirectory()
-  const directory = temporary.path
-  const contextFile = join(directory, 'config.yaml')
-  const port = await freePort()
-  const coordinator = start('keelson-coordinator', [
-    'run',
-    '--data',
-    join(directory, 'coordinator'),
-    '--listen',
-    `127.0.0.1:${port}`,
-    '--cli-context',
-    contextFile,
-    '--log-level',
-    'warn',
-  ])
-  const { server, authority, token } = await access(contextFile)
+  await using cluster = await startCluster({ checksInvariants: false })
+  const { directory } = cluster
+  const { server, authority, token } = await access(cluster.config)
   const client = connect(server, authority, token)
   const status = () =>
     client.call(ClusterServiceService.getClusterStatus, {}).then(
       (response) => response.status,
       () => undefined,
     )
-  await until('the coordinator', status)
-  const joinToken = await client.call(ClusterServiceService.createJoinToken, {
-    validForSeconds: 600,
-    uses: 0,
-    node: '',
-  })
-  await writeFile(join(directory, 'token'), joinToken.token, { mode: 0o600 })
   const packed = execFileSync(join(ROOT, 'deploy/pack-agent'), { encoding: 'utf8' }).trim()
   // As after a boot: of a file that has just been written the kernel maps far more than is used.
   execFileSync('sync', [packed])
@@ -97,5 +77,4 @@ export async function benchAgent(note: Note): Promise<void> {
   note({ name: 'agent at rest, transactions caused', value: caused, unit: '', ...less })
   client.close()
   await agent.stop()
-  await coordinator.stop()
 }

@@ -1,6 +1,5 @@
 /** Starts a coordinator and a process of simulated nodes for benchmarks. */
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+
 import { setTimeout as delay } from 'node:timers/promises'
 import {
   ClusterServiceService,
@@ -11,13 +10,12 @@ import {
   StoragePoolServiceService,
   VolumeServiceService,
 } from '@keelson/shared/api'
-import { freePort } from '@keelson/shared/testing'
+import { createCluster } from '../programs/cluster.ts'
 import {
   access,
   connect,
   type PlainClient,
   type Program,
-  start,
   temporaryDirectory,
   until,
 } from '../programs/index.ts'
@@ -62,27 +60,15 @@ export async function startCluster(
 ): Promise<BenchCluster> {
   const temporary = await temporaryDirectory()
   const directory = temporary.path
-  const port = await freePort()
   const pauses = watchPauses(directory)
-  const contextFile = join(directory, 'config.yaml')
-  const run = () =>
-    start(
-      'keelson-coordinator',
-      [
-        'run',
-        '--data',
-        join(directory, 'coordinator'),
-        '--listen',
-        `127.0.0.1:${port}`,
-        '--cli-context',
-        contextFile,
-        '--log-level',
-        'warn',
-        ...flags,
-      ],
-      pauses.environment,
-    )
-  let coordinator = run()
+  const cluster = await createCluster({
+    directory,
+    flags,
+    environment: pauses.environment,
+    checksInvariants: false,
+  })
+  const contextFile = cluster.config
+  let coordinator = cluster.startCoordinator()
   const { server, authority, token } = await access(contextFile)
   const client = connect(server, authority, token)
   const answers = () =>
@@ -90,31 +76,8 @@ export async function startCluster(
       ({ status }) => status,
       () => undefined,
     )
-  await until('the coordinator', answers)
-  const join_ = await client.call(ClusterServiceService.createJoinToken, {
-    validForSeconds: 3600,
-    uses: 0,
-    node: '',
-  })
-  await writeFile(join(directory, 'token'), join_.token, { mode: 0o600 })
-  const sim = start('keelson-sim-agent', [
-    'run',
-    '--data',
-    join(directory, 'sim'),
-    '--server',
-    server,
-    '--join-token-file',
-    join(directory, 'token'),
-    '--count',
-    String(hosts),
-    '--racks',
-    '25',
-    '--pool-size',
-    '100TiB',
-    '--ephemeral',
-    '--log-level',
-    'warn',
-  ])
+  await cluster.untilServing()
+  const sim = cluster.startSimulatedNodes(hosts, '--racks=25', '--pool-size=100TiB', '--ephemeral')
   await until(
     `${hosts} hosts online`,
     async () => ((await answers())?.counts['nodes.online'] === BigInt(hosts) ? true : undefined),
@@ -167,7 +130,7 @@ export async function startCluster(
       await idle(coordinator, sim, note)
       await coordinator.stop('SIGKILL')
       const began = performance.now()
-      coordinator = run()
+      coordinator = cluster.startCoordinator()
       await until('the coordinator to serve again', answers)
       note({ name: again, value: performance.now() - began, unit: 'ms', goal: 5_000, ...less })
     },

@@ -1,26 +1,19 @@
 /** CA rotation through the real programs: three coordinators, under load, with a leader killed. */
-import { copyFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+
+import { copyFile } from 'node:fs/promises'
 import { CaStage } from '@keelson/shared/api'
 import { type Services, servicesOf } from '@keelson/shared/client'
 import { isCode } from '@keelson/shared/errors'
 import { createChannel } from '@keelson/shared/grpc'
 import { bundleFingerprints } from '@keelson/shared/pki'
 import { sleep, systemClock } from '@keelson/shared/runtime'
-import { freePort } from '@keelson/shared/testing'
 import { expect, it, onTestFinished } from 'vitest'
 import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
-import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
+import { createCluster } from '../programs/cluster.ts'
+import { access, type Program, until } from '../programs/index.ts'
 import { execute } from './cluster.ts'
 
 const NODES = 6
-
-function run(command: string, flags: Readonly<Record<string, string>>): Program {
-  const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`)
-  const program = start(command, ['run', ...args])
-  onTestFinished(() => program.stop('SIGKILL'))
-  return program
-}
 
 async function connect(servers: readonly string[], context: string): Promise<Services> {
   const { authority, token } = await access(context)
@@ -62,38 +55,29 @@ function startLoad({ storageClasses }: Services, prefix: string) {
 }
 
 it('rotates the CA under load, with no change lost and no node offline', async () => {
-  await using directory = await temporaryDirectory()
   await using etcd = await startEtcd()
-  const path = (name: string) => join(directory.path, name)
-  const base = await freePort(3)
-  const servers = [0, 1, 2].map((index) => `127.0.0.1:${base + index}`)
-  const serve = (index: number, context = `${index}.yaml`) =>
-    run('keelson-coordinator', {
-      data: path(`coordinator-${index}`),
-      listen: servers[index]!,
-      servers: servers.join(),
-      store: `etcd://${etcd.endpoint}`,
-      'spread-from': '0',
-      'cli-context': path(context),
-    })
+  await using cluster = await createCluster({
+    coordinators: 3,
+    etcd: [etcd.endpoint],
+    flags: ['--spread-from=0'],
+    checksInvariants: false,
+  })
+  const { config, path, servers } = cluster
+  const contexts = ['config.yaml', '1.yaml', '2.yaml']
+  const serve = (index: number, context = contexts[index]!): Program =>
+    cluster.startCoordinator(index, `--cli-context=${path(context)}`)
   const coordinators = [serve(0)]
-  await access(path('0.yaml'))
+  await cluster.untilServing()
   coordinators.push(serve(1), serve(2))
   await Promise.all([access(path('1.yaml')), access(path('2.yaml'))])
-  for (const copy of ['user.yaml', 'stale.yaml']) await copyFile(path('0.yaml'), path(copy))
+  for (const copy of ['user.yaml', 'stale.yaml']) await copyFile(config, path(copy))
   const keelson = (...args: string[]) =>
     execute('keelson', [...args, '--timeout', '2m'], { KEELSON_CONFIG: path('user.yaml') })
   const trustedBy = async (context: string) =>
     bundleFingerprints((await access(path(context))).authority)
 
   let api = await connect(servers, path('user.yaml'))
-  await writeFile(path('token'), (await api.cluster.createJoinToken()).token, { mode: 0o600 })
-  const agents = run('keelson-sim-agent', {
-    data: path('nodes'),
-    server: servers.join(),
-    count: String(NODES),
-    'join-token-file': path('token'),
-  })
+  const agents = cluster.startSimulatedNodes(NODES)
   const allNodesSeen = (since = Date.now()) =>
     until('all nodes', async () => {
       const { nodes = [] } = (await unlessUnavailable(api.nodes.listNodes())) ?? {}
@@ -126,7 +110,7 @@ it('rotates the CA under load, with no change lost and no node offline', async (
 
   expect(await keelson('cluster', 'backup', path('backup'))).toMatchObject({ code: 0 })
   expect(await keelson('cluster', 'ca', 'retire')).toMatchObject({ code: 0 })
-  for (const context of ['user.yaml', '0.yaml', '1.yaml', '2.yaml'])
+  for (const context of ['user.yaml', ...contexts])
     await expect.poll(() => trustedBy(context)).toEqual([fingerprint])
   const second = await leaderIndex()
   const stale = await connect([servers[second]!], path('stale.yaml'))

@@ -1,21 +1,16 @@
 /** One real coordinator, one real agent on real loop devices, and the real command line. */
-import { execFile } from 'node:child_process'
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+
+import { mkdir, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { freePort } from '@keelson/shared/testing'
-import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
+import { startCluster } from '../programs/cluster.ts'
+import { execute, type Ran } from '../programs/execute.ts'
+import { type Program, temporaryDirectory } from '../programs/index.ts'
+
+export { NO_LIBVIRT } from '../programs/cluster.ts'
+export { execute, type Ran }
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-
-/** What a command printed and how it ended. */
-export interface Ran {
-  readonly code: number
-  readonly stdout: string
-  readonly stderr: string
-  // biome-ignore lint/suspicious/noExplicitAny: whatever JSON the command printed.
-  json(): any
-}
 
 /** The cluster of a test file. */
 export interface EndToEnd extends AsyncDisposable {
@@ -42,101 +37,31 @@ export async function startEndToEnd(
   programs: string = ROOT,
   agentFlags: readonly string[] = [],
 ): Promise<EndToEnd> {
-  const temporary = await temporaryDirectory()
-  const directory = temporary.path
-  const port = await freePort()
-  const config = join(directory, 'config.yaml')
-  const tokenFile = join(directory, 'token')
+  await using starting = new AsyncDisposableStack()
+  const { path: directory } = starting.use(await temporaryDirectory())
+  starting.defer(async () => void (await detachLoops(directory)))
+  const cluster = starting.use(await startCluster({ directory, programs }))
+
   const node = 'e2e'
-  const startCoordinator = () =>
-    start(join(programs, 'keelson-coordinator'), [
-      'run',
-      '--data',
-      join(directory, 'coordinator'),
-      '--listen',
-      `127.0.0.1:${port}`,
-      '--cli-context',
-      config,
-      '--log-level',
-      'warn',
-      '--check',
-    ])
-  const startAgent = () =>
-    start(join(programs, 'keelson-agent'), [
-      'run',
-      '--data',
-      join(directory, 'agent'),
-      '--server',
-      `127.0.0.1:${port}`,
-      '--node',
-      node,
-      '--join-token-file',
-      tokenFile,
-      '--log-level',
-      'warn',
-      '--label',
-      'topology.kubernetes.io/rack=r1',
-      '--libvirt-uri',
-      NO_LIBVIRT,
-      ...agentFlags,
-    ])
-  const run = (program: string, args: readonly string[], env: Record<string, string> = {}) =>
-    execute(program, args, env)
-  const keelson = (...args: string[]) =>
-    run(join(programs, 'keelson'), args, { KEELSON_CONFIG: config })
-  const coordinator = startCoordinator()
-  await access(config)
-  await until('the coordinator', async () =>
-    (await keelson('cluster', 'status')).code === 0 ? true : undefined,
-  )
-  const joinToken = await keelson('cluster', 'join-token', 'create', '-o', 'json')
-  await writeFile(tokenFile, joinToken.json().token, { mode: 0o600 })
+  const startAgent = (): Program =>
+    cluster.startAgent(node, '--label=topology.kubernetes.io/rack=r1', ...agentFlags)
   const agent = startAgent()
-  await until('the agent', async () => {
-    const shown = await keelson('node', 'show', node, '-o', 'json')
-    return shown.code === 0 && shown.json().node.status.phase === 'NODE_PHASE_ONLINE'
-      ? true
-      : undefined
-  })
-  const cluster: EndToEnd = {
+  await cluster.untilOnline(1)
+
+  const started = starting.move()
+  return {
     directory,
-    port,
+    port: Number(cluster.servers[0]!.split(':')[1]),
     node,
-    keelson,
-    run,
-    coordinator,
+    keelson: cluster.keelson,
+    run: (program, args, env = {}) => execute(program, args, env),
+    coordinator: cluster.coordinators[0]!,
     agent,
-    startCoordinator,
+    startCoordinator: cluster.startCoordinator,
     startAgent,
     detachLoops,
-    async [Symbol.asyncDispose]() {
-      await cluster.agent.stop()
-      await cluster.coordinator.stop()
-      await detachLoops(directory)
-      await temporary[Symbol.asyncDispose]()
-    },
+    [Symbol.asyncDispose]: () => started.disposeAsync(),
   }
-  return cluster
-}
-
-/** Runs a program of the root with an environment of its own. */
-export function execute(
-  program: string,
-  args: readonly string[],
-  env: Record<string, string>,
-): Promise<Ran> {
-  const file = program.startsWith('/') ? program : join(ROOT, program)
-  return new Promise((resolve) => {
-    execFile(
-      file,
-      [...args],
-      { env: { PATH: process.env.PATH, HOME: '/nonexistent', ...env }, maxBuffer: 2 ** 26 },
-      (error, stdout, stderr) => {
-        const code = error ? Number(error.code ?? 1) : 0
-        resolve({ code, stdout, stderr, json: () => JSON.parse(stdout) })
-      },
-    )
-  })
 }
 
 /** Detaches the loop devices of all files below a directory, and counts them. */
@@ -158,6 +83,3 @@ export async function poolDirectory(cluster: EndToEnd, name: string): Promise<st
   await mkdir(path, { recursive: true })
   return path
 }
-
-/** Keeps a test's agent away from any libvirt that this machine runs. */
-export const NO_LIBVIRT = 'qemu+unix:///system?socket=/nonexistent'

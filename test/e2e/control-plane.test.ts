@@ -1,6 +1,6 @@
 /** A cluster on three etcd members grows from one coordinator to three, and loses the first. */
-import { readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+
+import { readFile } from 'node:fs/promises'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import {
@@ -9,7 +9,8 @@ import {
   type TestEtcd,
 } from '../../coordinator/src/store/etcd/fixture.ts'
 import { startFencer } from '../fencing/fencer.ts'
-import { access, type Program, start, temporaryDirectory } from '../programs/index.ts'
+import { type Cluster, createCluster } from '../programs/cluster.ts'
+import { access, type Program } from '../programs/index.ts'
 import { execute, type Ran } from './cluster.ts'
 
 const HOSTS = ['127.0.0.11', '127.0.0.12', '127.0.0.13']
@@ -18,15 +19,14 @@ const NODES = ['sim-a-01', 'sim-b-01', 'sim-c-01']
 const SLOWLY = { interval: 2_000 }
 
 const stack = new AsyncDisposableStack()
-let directory: string
+let cluster: Cluster
 let etcd: readonly TestEtcd[]
 let addresses: readonly string[]
 let first: Program
 let agents: Program
 
-const path = (name: string): string => join(directory, name)
-const keelson = (line: string): Promise<Ran> =>
-  execute('keelson', line.split(' '), { KEELSON_CONFIG: path('config.yaml') })
+const path = (name: string): string => cluster.path(name)
+const keelson = (line: string): Promise<Ran> => cluster.keelson(...line.split(' '))
 const output = (line: string) => async (): Promise<string> => (await keelson(line)).stdout
 const learned = (file: string) => async (): Promise<readonly string[]> =>
   (await readFile(path(file), 'utf8')).trim().split('\n')
@@ -34,45 +34,31 @@ const owned = (program: Program): Program => stack.adopt(program, () => program.
 const storeFlag = (members: readonly TestEtcd[]): string =>
   `--store=etcd://${members.map(({ endpoint }) => endpoint)}`
 
+/** Clients are told only the first address, and must learn the others. */
 function startCoordinator(index: number): Program {
-  return owned(
-    start('keelson-coordinator', [
-      'run',
-      `--data=${path(`c${index}`)}`,
-      `--listen=${addresses[index]}`,
-      `--node=${NODES[index]}`,
-      `--cli-context=${index === 0 ? path('config.yaml') : ''}`,
-      '--log-level=error',
-      storeFlag(etcd),
-    ]),
-  )
+  return cluster.startCoordinator(index, `--node=${NODES[index]}`, '--servers=')
 }
 
 function startAgents(): Program {
-  return owned(
-    start('keelson-sim-agent', [
-      'run',
-      '--count=3',
-      '--racks=3',
-      '--log-level=error',
-      `--server=${addresses[0]}`,
-      `--data=${path('sim')}`,
-      `--join-token-file=${path('token')}`,
-    ]),
-  )
+  return cluster.startSimulatedNodes(3, `--server=${addresses[0]}`)
 }
 
 beforeAll(async () => {
-  directory = stack.use(await temporaryDirectory()).path
   etcd = (await startEtcdCluster(HOSTS)).map((member) => stack.use(member))
   const port = await freePort()
   addresses = HOSTS.map((host) => `${host}:${port}`)
+  cluster = stack.use(
+    await createCluster({
+      coordinators: addresses,
+      etcd: etcd.map(({ endpoint }) => endpoint),
+      checksInvariants: false,
+    }),
+  )
+
   first = startCoordinator(0)
-  const admin = await access(path('config.yaml'))
-  const { token } = (await keelson('cluster join-token create -o json')).json()
-  await writeFile(path('token'), token, { mode: 0o600 })
+  await cluster.untilServing()
   agents = startAgents()
-  owned(await startFencer(directory, admin, {}))
+  owned(await startFencer(cluster.directory, await access(cluster.config), {}))
 })
 afterAll(() => stack.disposeAsync())
 

@@ -1,31 +1,22 @@
 /** A host that was deleted speaks for nobody, though another one has its name a moment later. */
-import { join } from 'node:path'
-import { ClusterServiceService, NodeServiceService } from '@keelson/shared/api'
-import { freePort } from '@keelson/shared/testing'
+
+import { NodeServiceService } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import { enroll, renew } from '../../agent/src/connection/identity/enrollment.ts'
 import type { Identity } from '../../agent/src/connection/identity/index.ts'
-import { access, connect, start, temporaryDirectory } from '../programs/index.ts'
+import { startCluster } from '../programs/cluster.ts'
+import { access, connect } from '../programs/index.ts'
 
 it('the certificate of a deleted host ends with its record', async () => {
-  await using directory = await temporaryDirectory()
-  const config = join(directory.path, 'config.yaml')
-  const server = `127.0.0.1:${await freePort()}`
-  const data = ['--data', join(directory.path, 'data'), '--cli-context', config]
-  const coordinator = start('keelson-coordinator', ['run', ...data, '--listen', server])
-  const { authority, token } = await access(config)
+  await using cluster = await startCluster()
+  const { authority, server, token } = await access(cluster.config)
   const admin = connect(server, authority, token)
   const { signal } = new AbortController()
   try {
-    const { token: joinToken } = await admin.call(ClusterServiceService.createJoinToken, {
-      validForSeconds: 600,
-      uses: 0,
-      node: '',
-    })
     const join = (machineKey: string) =>
       enroll({
         servers: [server],
-        joinToken,
+        joinToken: cluster.joinToken,
         node: 'n1',
         labels: {},
         clusterId: '',
@@ -46,6 +37,5 @@ it('the certificate of a deleted host ends with its record', async () => {
     expect(await renewed(await renewed(second))).toMatchObject({ node: 'n1' })
   } finally {
     admin.close()
-    await coordinator.stop()
   }
 })

@@ -1,25 +1,14 @@
 /** Drains of simulated nodes that have snapshots, VM disks and cached images. */
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { freePort } from '@keelson/shared/testing'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import {
-  access,
-  type Program,
-  start,
-  type TemporaryDirectory,
-  temporaryDirectory,
-  until,
-} from '../programs/index.ts'
-import { execute, type Ran } from './cluster.ts'
 
-let directory: TemporaryDirectory
-let coordinator: Program
-let agents: Program
-const path = (name: string) => join(directory.path, name)
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { type StartedCluster, startCluster } from '../programs/cluster.ts'
+import { until } from '../programs/index.ts'
+import type { Ran } from './cluster.ts'
+
+let cluster: StartedCluster
 
 function run(line: string): Promise<Ran> {
-  return execute('keelson', line.split(' '), { KEELSON_CONFIG: path('config.yaml') })
+  return cluster.keelson(...line.split(' '))
 }
 
 async function keelson(line: string) {
@@ -41,44 +30,14 @@ function untilVm(name: string, phase: string) {
 }
 
 beforeAll(async () => {
-  directory = await temporaryDirectory()
-  const server = `127.0.0.1:${await freePort()}`
-  coordinator = start('keelson-coordinator', [
-    'run',
-    `--data=${path('coordinator')}`,
-    `--listen=${server}`,
-    `--cli-context=${path('config.yaml')}`,
-    '--log-level=warn',
-    '--check',
-  ])
-  await access(path('config.yaml'))
-  await until('the coordinator', async () => (await run('node list')).code === 0 || undefined)
-  await writeFile(path('token'), (await keelson('cluster join-token create')).token, {
-    mode: 0o600,
-  })
-  agents = start('keelson-sim-agent', [
-    'run',
-    `--data=${path('sim')}`,
-    `--server=${server}`,
-    `--join-token-file=${path('token')}`,
-    '--count=6',
-    '--racks=3',
-    '--ephemeral',
-    '--log-level=error',
-  ])
-  const nodes = await until('six nodes', async () => {
-    const online = (await run('node list')).stdout.match(/^\S+(?= +Online)/gm)
-    return online?.length === 6 ? online : undefined
-  })
+  cluster = await startCluster()
+  cluster.startSimulatedNodes(6, '--ephemeral')
+  const nodes = await cluster.untilOnline(6)
   for (const node of nodes)
     await keelson(`pool create sim --node ${node} --kind FILE_THIN --path /pool`)
 })
 
-afterAll(async () => {
-  await agents?.stop()
-  await coordinator?.stop()
-  await directory?.[Symbol.asyncDispose]()
-})
+afterAll(() => cluster?.[Symbol.asyncDispose]())
 
 describe('a drain', () => {
   it('empties every node that has a snapshot, which still restores and rolls back', async () => {

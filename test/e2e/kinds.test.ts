@@ -3,13 +3,12 @@
  * comes back from its own YAML, and is found, labelled, sorted and changed like all others. A kind
  * added later is one line in the table.
  */
+
 import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal, type TestTerminalOptions } from '../../cli/src/testing/index.ts'
-import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
+import { type StartedCluster, startCluster } from '../programs/cluster.ts'
 
 /** Each kind with its name and the command that makes one; what one needs stands above it. */
 const KINDS: readonly (readonly [kind: string, name: string, make: string])[] = [
@@ -23,13 +22,12 @@ const KINDS: readonly (readonly [kind: string, name: string, make: string])[] = 
   ['vm', 'web', 'vm create web --cpu 1 --memory 1GiB --volume base'],
 ]
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>
-const programs: Program[] = []
-const path = (name: string) => join(directory.path, name)
+let cluster: StartedCluster
+const path = (name: string): string => cluster.path(name)
 
 async function keelson(line: string, options: TestTerminalOptions = {}) {
   const env = { KEELSON_CONFIG: path('config.yaml') }
-  const terminal = createTestTerminal({ directory: directory.path, env, ...options })
+  const terminal = createTestTerminal({ directory: cluster.directory, env, ...options })
   const code = await runCli(line.split(' '), terminal)
   return { code, ...terminal.output }
 }
@@ -42,35 +40,15 @@ async function answer(line: string, options?: TestTerminalOptions): Promise<stri
 }
 
 beforeAll(async () => {
-  directory = await temporaryDirectory()
-  const server = `127.0.0.1:${await freePort()}`
-  const coordinator = ['--data', path('coordinator'), '--cli-context', path('config.yaml')]
-  programs.push(
-    start('keelson-coordinator', ['run', '--listen', server, '--check', ...coordinator]),
-  )
-  await access(path('config.yaml'))
-  const token = JSON.parse(await until('a token', () => tokenOf('cluster join-token create')))
-  await writeFile(path('token'), token.token, { mode: 0o600 })
-  const hosts = ['--join-token-file', path('token'), '--count', '2', '--racks', '2', '--ephemeral']
-  programs.push(
-    start('keelson-sim-agent', ['run', '--data', path('sim'), '--server', server, ...hosts]),
-  )
-  const online = async () => (await answer('node list')).match(/Online/g)?.length === 2 || undefined
-  await until('two hosts', online)
+  cluster = await startCluster()
+  cluster.startSimulatedNodes(2, '--racks=2', '--ephemeral')
+  await cluster.untilOnline(2)
   await answer('pool create sim --node sim-a-01 --kind FILE_THIN --path /pool')
   await answer('volume create base --size 1GiB')
   await writeFile(path('profile.yaml'), await answer('profile show generic-x86'))
 })
 
-async function tokenOf(line: string): Promise<string | undefined> {
-  const { code, stdout } = await keelson(`${line} -o json`)
-  return code === 0 ? stdout : undefined
-}
-
-afterAll(async () => {
-  for (const program of programs.reverse()) await program.stop()
-  await directory?.[Symbol.asyncDispose]()
-})
+afterAll(() => cluster?.[Symbol.asyncDispose]())
 
 describe.each(KINDS)('%s', (kind, name, make) => {
   it('comes back from what show -o yaml printed', async () => {

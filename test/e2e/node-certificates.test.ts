@@ -21,10 +21,13 @@ import {
   createIdentityStore,
 } from '../../agent/src/connection/identity/index.ts'
 import { createGrpcTransport } from '../../agent/src/connection/transport/index.ts'
-import { openDataDirectory, parseInvocation } from '../../coordinator/src/server/config/index.ts'
-import { type Coordinator, startCoordinator } from '../../coordinator/src/server/coordinator.ts'
+import type { Coordinator } from '../../coordinator/src/server/coordinator.ts'
+import {
+  type CoordinatorTestbed,
+  createCoordinatorTestbed,
+} from '../../coordinator/src/server/coordinator-fixture.ts'
 import { collect } from '../../shared/src/grpc/fixture.ts'
-import { access, temporaryDirectory } from '../programs/index.ts'
+import { access } from '../programs/index.ts'
 import { execute } from './cluster.ts'
 
 const DAY_MS = 24 * 3_600_000
@@ -32,6 +35,7 @@ const { signal } = new AbortController()
 const log = createLogger({ process: 'coordinator', level: 'error' })
 
 let cleanup: AsyncDisposableStack
+let testbed: CoordinatorTestbed
 let root: string
 let servers: readonly string[]
 let coordinator: Coordinator
@@ -42,7 +46,8 @@ const clock: Clock = { ...systemClock, now: () => Date.now() - behindMs }
 
 beforeEach(async () => {
   cleanup = new AsyncDisposableStack()
-  root = cleanup.use(await temporaryDirectory()).path
+  testbed = cleanup.adopt(createCoordinatorTestbed(clock), ({ remove }) => remove())
+  root = testbed.path
   servers = [`127.0.0.1:${await freePort()}`]
   behindMs = 0
   await serve()
@@ -51,21 +56,8 @@ beforeEach(async () => {
 afterEach(() => cleanup.disposeAsync())
 
 async function serve(): Promise<void> {
-  const path = join(root, 'coordinator')
-  const flags = ['--listen', servers[0]!, '--cli-context', join(root, 'config.yaml')]
-  const invocation = parseInvocation(['run', '--data', path, ...flags])
-  if (invocation.command !== 'run') throw new Error('not a run')
-  const { options } = invocation
-  const data = await openDataDirectory(path)
-  coordinator = await startCoordinator({
-    clock,
-    data,
-    log,
-    options,
-    rng,
-    startedAt: Date.now(),
-    version: '',
-  })
+  const flags = [`--listen=${servers[0]}`, `--cli-context=${testbed.contextFile}`]
+  coordinator = await testbed.start('coordinator', ...flags)
   cluster = await client()
 }
 

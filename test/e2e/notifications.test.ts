@@ -1,26 +1,19 @@
 /** Notifications from a real coordinator with simulated nodes to real receivers. */
+
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { freePort } from '@keelson/shared/testing'
 import { Webhook } from 'standardwebhooks'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import {
-  access,
-  type Program,
-  start,
-  type TemporaryDirectory,
-  temporaryDirectory,
-  until,
-} from '../programs/index.ts'
+import { type StartedCluster, startCluster } from '../programs/cluster.ts'
+import { type TemporaryDirectory, temporaryDirectory, until } from '../programs/index.ts'
 import { execute } from './cluster.ts'
 import { SMTP_PASSWORD, startReceivers } from './notification-receivers.ts'
 
 let directory: TemporaryDirectory
 let receivers: Awaited<ReturnType<typeof startReceivers>>
-const programs: Program[] = []
+let cluster: StartedCluster
 const path = (name: string) => join(directory.path, name)
-const run = (line: string) =>
-  execute('keelson', line.split(' '), { KEELSON_CONFIG: path('config.yaml') })
+const run = (line: string) => cluster.keelson(...line.split(' '))
 
 async function keelson(line: string) {
   const ran = await run(`${line} -o json`)
@@ -50,38 +43,18 @@ beforeAll(async () => {
   directory = await temporaryDirectory()
   receivers = await startReceivers()
   await writeFile(path('ca.pem'), receivers.caPem)
-  const server = `127.0.0.1:${await freePort()}`
-  const flags = [`--listen=${server}`, `--cli-context=${path('config.yaml')}`, '--log-level=warn']
-  const env = { NODE_EXTRA_CA_CERTS: path('ca.pem'), NO_PROXY: '*' }
-  programs.push(
-    start('keelson-coordinator', ['run', `--data=${path('data')}`, '--check', ...flags], env),
-  )
-  await access(path('config.yaml'))
-  await until('the coordinator', async () => (await run('node list')).code === 0 || undefined)
-  const { token } = await keelson('cluster join-token create')
-  await writeFile(path('token'), token, { mode: 0o600 })
-  programs.unshift(
-    start('keelson-sim-agent', [
-      'run',
-      `--data=${path('sim')}`,
-      `--server=${server}`,
-      `--join-token-file=${path('token')}`,
-      '--count=6',
-      '--racks=3',
-      '--log-level=error',
-    ]),
-  )
-  const nodes = await until('six nodes', async () => {
-    const online = (await run('node list')).stdout.match(/^\S+(?= +Online)/gm)
-    return online?.length === 6 ? online : undefined
-  })
+
+  const environment = { NODE_EXTRA_CA_CERTS: path('ca.pem'), NO_PROXY: '*' }
+  cluster = await startCluster({ directory: directory.path, environment })
+  cluster.startSimulatedNodes(6)
+  const nodes = await cluster.untilOnline(6)
   for (const node of nodes)
     await keelson(`pool create sim --node ${node} --kind FILE_THIN --path /pool`)
   await keelson('volume create db --size 1GiB --replicas 3')
 })
 
 afterAll(async () => {
-  for (const program of programs) await program.stop()
+  await cluster?.[Symbol.asyncDispose]()
   receivers?.close()
   await directory?.[Symbol.asyncDispose]()
 })

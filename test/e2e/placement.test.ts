@@ -2,25 +2,22 @@
  * Placement and machines through the real programs: a coordinator, nine simulated hosts in three
  * racks, and the command line. The parts build on each other, as a tour does.
  */
+
 import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
-import { execute, type Ran } from './cluster.ts'
+import { type StartedCluster, startCluster } from '../programs/cluster.ts'
+import { until } from '../programs/index.ts'
+import type { Ran } from './cluster.ts'
 
 const RACKS = ['a', 'b', 'c']
 const HOSTS = RACKS.flatMap((rack) => ['01', '02', '03'].map((number) => `sim-${rack}-${number}`))
 const RACK_LABEL = 'topology.kubernetes.io/rack'
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>
-let coordinator: Program
-let hosts: Program
-const port = await freePort()
-const path = (name: string) => join(directory.path, name)
+let cluster: StartedCluster
+const path = (name: string): string => cluster.path(name)
 
 function keelson(...args: string[]): Promise<Ran> {
-  return execute('keelson', args, { KEELSON_CONFIG: path('config.yaml') })
+  return cluster.keelson(...args)
 }
 
 /** What a command printed, which has to succeed. */
@@ -30,63 +27,15 @@ async function answer(line: string) {
   return ran.json()
 }
 
-function startCoordinator(): Program {
-  return start('keelson-coordinator', [
-    'run',
-    '--data',
-    path('coordinator'),
-    '--listen',
-    `127.0.0.1:${port}`,
-    '--cli-context',
-    path('config.yaml'),
-    '--log-level',
-    'warn',
-    '--check',
-  ])
-}
-
 beforeAll(async () => {
-  directory = await temporaryDirectory()
-  coordinator = startCoordinator()
-  await access(path('config.yaml'))
-  await until('the coordinator', async () =>
-    (await keelson('cluster', 'status')).code === 0 ? true : undefined,
-  )
-  const { token } = await answer('cluster join-token create')
-  await writeFile(path('token'), token, { mode: 0o600 })
-  hosts = start('keelson-sim-agent', [
-    'run',
-    '--data',
-    path('sim'),
-    '--server',
-    `127.0.0.1:${port}`,
-    '--ephemeral',
-    '--join-token-file',
-    path('token'),
-    '--count',
-    '9',
-    '--racks',
-    '3',
-    '--log-level',
-    'warn',
-  ])
-  await until('nine hosts', async () => (await onlineHosts()) === 9 || undefined)
+  cluster = await startCluster()
+  cluster.startSimulatedNodes(HOSTS.length, '--ephemeral')
+  await cluster.untilOnline(HOSTS.length)
   for (const host of HOSTS)
     await answer(`pool create sim --node ${host} --kind FILE_THIN --path /pool`)
 })
 
-afterAll(async () => {
-  await hosts?.stop()
-  await coordinator?.stop()
-  await directory?.[Symbol.asyncDispose]()
-})
-
-async function onlineHosts(): Promise<number> {
-  const { nodes } = await answer('node list')
-  return nodes.filter(
-    ({ status }: { status: { phase: string } }) => status.phase === 'NODE_PHASE_ONLINE',
-  ).length
-}
+afterAll(() => cluster?.[Symbol.asyncDispose]())
 
 /** Hosts with the data of a volume. */
 async function replicasOf(volume: string): Promise<string[]> {
@@ -227,8 +176,8 @@ describe('moves', () => {
     const { plan } = await answer('placement rebalance plan')
     expect(plan.moves.length).toBeGreaterThan(2)
     const { rebalance } = await answer(`placement rebalance apply ${plan.id} --no-wait`)
-    await coordinator.stop('SIGKILL')
-    coordinator = startCoordinator()
+    await cluster.coordinators[0]!.stop('SIGKILL')
+    cluster.startCoordinator()
     await until('the hosts to be back', async () => {
       const { code, stdout } = await keelson('node', 'list', '-o', 'json')
       return code === 0 && (stdout.match(/NODE_PHASE_ONLINE/g)?.length ?? 0) === 9

@@ -1,4 +1,5 @@
 /** Two coordinators that share an etcd, through the real programs. */
+
 import { globSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,51 +9,27 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createEtcdClient } from '../../coordinator/src/store/etcd/client.ts'
 import { openEtcdStore } from '../../coordinator/src/store/etcd/etcd.ts'
 import { startEtcd, type TestEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
-import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
+import { type Cluster, startCluster } from '../programs/cluster.ts'
+import { until } from '../programs/index.ts'
 import { execute } from './cluster.ts'
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>
 let etcd: TestEtcd
-const coordinators: Program[] = []
-let ports: readonly number[]
-const keelson = (...args: string[]) =>
-  execute('keelson', args, { KEELSON_CONFIG: join(directory.path, 'config.yaml') })
+let cluster: Cluster
+
+const keelson: Cluster['keelson'] = (...args) => cluster.keelson(...args)
 
 beforeAll(async () => {
-  directory = await temporaryDirectory()
   etcd = await startEtcd()
-  ports = [await freePort(), await freePort()]
-  for (const port of ports) {
-    coordinators.push(
-      start('keelson-coordinator', [
-        'run',
-        '--data',
-        join(directory.path, String(port)),
-        '--listen',
-        `127.0.0.1:${port}`,
-        '--servers',
-        ports.map((each) => `127.0.0.1:${each}`).join(','),
-        '--store',
-        `etcd://${etcd.endpoint}`,
-        '--log-level',
-        'warn',
-        '--check',
-        // The first one leads, and writes the context for both.
-        '--cli-context',
-        port === ports[0] ? join(directory.path, 'config.yaml') : '',
-      ]),
-    )
-    if (port === ports[0]) await access(join(directory.path, 'config.yaml'))
-  }
+  cluster = await startCluster({ coordinators: 2, etcd: [etcd.endpoint] })
 })
+
 afterAll(async () => {
-  await Promise.all(coordinators.map((coordinator) => coordinator.stop('SIGKILL')))
+  await cluster?.[Symbol.asyncDispose]()
   await etcd?.[Symbol.asyncDispose]()
-  await directory?.[Symbol.asyncDispose]()
 })
 
 it('take nobody in whose data directory belongs to another cluster', async () => {
-  const data = join(directory.path, 'foreign')
+  const data = cluster.path('foreign')
   await mkdir(data)
   await writeFile(join(data, 'cluster-id'), 'another\n')
   const listen = `127.0.0.1:${await freePort()}`
@@ -69,7 +46,7 @@ it('do not stand for election when a newer version has written the records', asy
   const value = '{"v":99,"r":{"clusterId":"c"}}'
   await records.commit({ guards: [], operations: [{ type: 'put', key: 'cluster/info', value }] })
   client.close()
-  const args = ['run', '--data', join(directory.path, 'older'), '--listen', '127.0.0.1:0']
+  const args = ['run', '--data', cluster.path('older'), '--listen', '127.0.0.1:0']
   const store = ['--store', `etcd://${etcd.endpoint}/newer`]
   const { code, stderr } = await execute('keelson-coordinator', [...args, ...store], {})
   expect(code).toBe(6)
@@ -79,24 +56,15 @@ it('do not stand for election when a newer version has written the records', asy
 })
 
 it("copy a tenant's image file to the standby", async () => {
-  const path = (name: string): string => join(directory.path, name)
-  const { token } = (await keelson('cluster', 'join-token', 'create', '-o', 'json')).json()
-  await writeFile(path('token'), token, { mode: 0o600 })
-  const flags = `run --count 1 --ephemeral --server 127.0.0.1:${ports[0]}`.split(' ')
-  const node = start('keelson-sim-agent', [
-    ...flags,
-    '--data',
-    path('sim'),
-    '--join-token-file',
-    path('token'),
-  ])
+  const { path } = cluster
+  const node = cluster.startSimulatedNodes(1, '--ephemeral')
   onTestFinished(async () => void (await node.stop('SIGKILL')))
   const disk = Buffer.alloc(1_500_000, 'keelson')
   await writeFile(path('disk'), disk)
   await keelson('tenant', 'create', 'shop')
   const create = () => keelson('image', 'create', 'shop/os', '--from', path('disk'))
   await expect.poll(create, { interval: 1_000 }).toMatchObject({ code: 0 })
-  const pattern = path(`${ports[1]}/images/tenants/*/${'?'.repeat(64)}`)
+  const pattern = join(cluster.dataOf(1), `images/tenants/*/${'?'.repeat(64)}`)
   const copy = await until('the copy', async () => globSync(pattern)[0])
   expect((await readFile(copy)).equals(disk)).toBe(true)
 })

@@ -1,27 +1,27 @@
 /** `node power` end to end: the CLI, a coordinator, a simulated node, the fencer and ipmi_sim. */
+
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { answered, linkFor, newVisitor, startBrowser } from '../console/browser.ts'
-import { execute, type Ran } from '../e2e/cluster.ts'
-import { access, type Program, start, temporaryDirectory } from '../programs/index.ts'
+import type { Ran } from '../e2e/cluster.ts'
+import { type Cluster, startCluster } from '../programs/cluster.ts'
+import { access, type Program } from '../programs/index.ts'
 import { startFencer } from './fencer.ts'
 import { IPMI_PASSWORD, startIpmiSim } from './ipmi-sim.ts'
 
 const NODE = 'sim-a-01'
 
 const started = new AsyncDisposableStack()
-let directory: string
+let cluster: Cluster
 let metricsAddress: string
 let tokenId: string
 
-const path = (name: string): string => join(directory, name)
+const path = (name: string): string => cluster.path(name)
 const keep = (program: Program): Program => started.adopt(program, () => program.stop())
-const keelson = (line: string): Promise<Ran> =>
-  execute('keelson', line.split(' '), { KEELSON_CONFIG: path('config.yaml') })
+const keelson = (line: string): Promise<Ran> => cluster.keelson(...line.split(' '))
 const metrics = async (): Promise<string> =>
   (await fetch(`http://${metricsAddress}/metrics`)).text()
 const untilMetric = async (sample: string): Promise<void> =>
@@ -29,22 +29,15 @@ const untilMetric = async (sample: string): Promise<void> =>
 
 beforeAll(async () => {
   execFileSync(process.execPath, [join(import.meta.dirname, '../../console/build.ts')])
-  directory = started.use(await temporaryDirectory()).path
-  const server = `127.0.0.1:${await freePort()}`
   metricsAddress = `127.0.0.1:${await freePort()}`
-  const listen = [`--listen=${server}`, `--metrics-listen=${metricsAddress}`]
-  const files = [`--data=${path('coordinator')}`, `--cli-context=${path('config.yaml')}`]
-  keep(start('keelson-coordinator', ['run', '--check', ...listen, ...files]))
+  cluster = started.use(await startCluster({ flags: [`--metrics-listen=${metricsAddress}`] }))
 })
 afterAll(() => started.disposeAsync())
 
 it('shows the BMC once its fencer has connected', async () => {
   const admin = await access(path('config.yaml'))
   await untilMetric('fencer_sessions 0')
-  const joining = (await keelson('cluster join-token create -o json')).json()
-  await writeFile(path('token'), joining.token, { mode: 0o600 })
-  const flags = [`--data=${path('sim')}`, `--server=${admin.server}`, '--count=1', '--ephemeral']
-  keep(start('keelson-sim-agent', ['run', `--join-token-file=${path('token')}`, ...flags]))
+  cluster.startSimulatedNodes(1, '--ephemeral')
   await untilMetric(`node_online{node="${NODE}"} 1`)
   const readUuid = async (): Promise<string | undefined> => {
     const { stdout } = await keelson(`node hardware ${NODE} --section system -o json`)
@@ -56,7 +49,7 @@ it('shows the BMC once its fencer has connected', async () => {
   const { token, userToken } = created.json()
   tokenId = userToken.id
   const nodes = { [NODE]: { address, password: IPMI_PASSWORD } }
-  keep(await startFencer(directory, { ...admin, token }, nodes))
+  keep(await startFencer(cluster.directory, { ...admin, token }, nodes))
 
   await untilMetric(`node_bmc_usable{node="${NODE}"} 1`)
   expect((await keelson('node power status')).stdout).toMatch(/Online +On +automatic +ipmi:/)

@@ -69,8 +69,6 @@ export async function startGuestCluster(
     async [Symbol.asyncDispose]() {
       await libvirt.stop()
       links.kill('SIGKILL')
-      // A test may have restarted it.
-      cluster.agent = guests.agent
       await cluster[Symbol.asyncDispose]()
       await rm(consoles, { recursive: true, force: true })
       await temporary[Symbol.asyncDispose]()

@@ -3,6 +3,7 @@
  * agent's VM driver. They share one kernel, so hardware, pools and DRBD 9 are simulated: volumes
  * are loop devices that all nodes can reach.
  */
+
 import { execFileSync, spawn } from 'node:child_process'
 import {
   copyFileSync,
@@ -16,14 +17,13 @@ import { join } from 'node:path'
 import { createLocalRunner, toolPath } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock as clock, createKeyedQueue, systemRng as rng } from '@keelson/shared/runtime'
-import { freePort } from '@keelson/shared/testing'
 import { createSimulatedNode } from '../../agent/src/sim/index.ts'
 import { createFakeReplicationNetwork } from '../../agent/src/storage/drbd/index.ts'
 import { createScreenshotCapture, openConsoles } from '../../agent/src/vms/consoles/index.ts'
 import { createVmDriver } from '../../agent/src/vms/driver.ts'
 import { createLibvirtNode, type LibvirtNode } from '../../agent/src/vms/testing/index.ts'
-import { execute } from '../e2e/cluster.ts'
-import { access, start, temporaryDirectory, until } from '../programs/index.ts'
+import { startCluster } from '../programs/cluster.ts'
+import { temporaryDirectory, until } from '../programs/index.ts'
 import { type Ask, askerOf } from './life.ts'
 
 /** One of the hosts. */
@@ -60,27 +60,9 @@ export async function startGuestHosts(
   started.defer(() => loops.forEach((device) => void losetup('--detach', device)))
   const links = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', '--net', 'sleep', 'infinity'])
   started.defer(() => void links.kill('SIGKILL'))
-  const server = `127.0.0.1:${await freePort()}`
-  const coordinator = start('keelson-coordinator', [
-    'run',
-    '--data',
-    place('coordinator'),
-    '--listen',
-    server,
-    '--cli-context',
-    place('config.yaml'),
-    '--log-level',
-    'warn',
-    '--check',
-  ])
-  started.defer(async () => void (await coordinator.stop()))
-  await access(place('config.yaml'))
-  const ask = askerOf((...args) =>
-    execute('keelson', args, { KEELSON_CONFIG: place('config.yaml') }),
-  )
-  const { token } = await until('the coordinator', () =>
-    ask('cluster join-token create').catch(() => undefined),
-  )
+  const { joinToken: token, keelson, servers } = started.use(await startCluster({ directory }))
+  const server = servers[0]!
+  const ask = askerOf(keelson)
   const replication = createFakeReplicationNetwork({ clock, rng, syncBytesPerSecond: 2 ** 30 })
   const subnet = `127.${1 + (process.pid % 250)}.${250 + (process.pid % 5)}`
   mkdirSync(place('devices'))

@@ -7,9 +7,8 @@ import { expect } from 'vitest'
 import { parseSimInvocation, startSimulation } from '../../agent/src/sim/index.ts'
 import { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal, type Outcome } from '../../cli/src/testing/index.ts'
-import { openDataDirectory, parseInvocation } from '../../coordinator/src/server/config/index.ts'
-import { startCoordinator } from '../../coordinator/src/server/coordinator.ts'
-import { temporaryDirectory, until } from '../programs/index.ts'
+import { createCoordinatorTestbed } from '../../coordinator/src/server/coordinator-fixture.ts'
+import { until } from '../programs/index.ts'
 
 /** A cluster with the nodes sim-a-01, sim-b-01 and sim-c-01, and nothing else. */
 export interface Cluster extends AsyncDisposable {
@@ -26,27 +25,20 @@ export interface Cluster extends AsyncDisposable {
 
 /** Starts one on a free loopback port. */
 export async function startCluster(): Promise<Cluster> {
-  const directory = await temporaryDirectory()
-  const path = (name: string): string => join(directory.path, name)
+  const testbed = createCoordinatorTestbed()
+  const path = (name: string): string => join(testbed.path, name)
   const log = createLogger({ process: 'coordinator', level: 'error' })
   const parts = { clock: systemClock, rng: systemRng, log }
-  const files = ['--data', path('coordinator'), '--cli-context', path('config.yaml')]
-  const invocation = parseInvocation(['run', '--listen', '127.0.0.1:0', '--check', ...files])
-  if (invocation.command !== 'run') throw new Error('not a run')
-  const data = await openDataDirectory(path('coordinator'))
-  const { options } = invocation
-  const coordinator = await startCoordinator({
-    ...parts,
-    options,
-    data,
-    version: '',
-    startedAt: Date.now(),
-  })
+  const coordinator = await testbed.start(
+    'coordinator',
+    '--check',
+    `--cli-context=${testbed.contextFile}`,
+  )
 
   const run: Cluster['run'] = async (line, manifest, token) => {
     if (manifest) await writeFile(path('manifest.yaml'), manifest)
     const env = { KEELSON_CONFIG: path('config.yaml'), ...(token && { KEELSON_TOKEN: token }) }
-    const terminal = createTestTerminal({ directory: directory.path, env })
+    const terminal = createTestTerminal({ directory: testbed.path, env })
     const code = await runCli(`${line}${manifest ? ' -f manifest.yaml' : ''}`.split(' '), terminal)
     return { code, ...terminal.output }
   }
@@ -78,7 +70,7 @@ export async function startCluster(): Promise<Cluster> {
     async [Symbol.asyncDispose]() {
       await simulation.stop()
       await coordinator.stop()
-      await directory[Symbol.asyncDispose]()
+      testbed.remove()
     },
   }
 }

@@ -1,9 +1,10 @@
 /** Single sign-on with the real programs. */
+
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { access, start, temporaryDirectory } from '../programs/index.ts'
+import { startCluster } from '../programs/cluster.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -18,17 +19,8 @@ export interface Programs extends AsyncDisposable {
 
 /** Starts the programs in the directory `bin`. */
 export async function startPrograms(bin: string = ROOT): Promise<Programs> {
-  const directory = await temporaryDirectory()
-  const config = join(directory.path, 'config.yaml')
-  const flags = ['--data', join(directory.path, 'data'), '--cli-context', config]
-  const coordinator = start(join(bin, 'keelson-coordinator'), [
-    'run',
-    '--listen',
-    '127.0.0.1:0',
-    ...flags,
-  ])
-  const { server } = await access(config)
-  const env = { ...process.env, KEELSON_CONFIG: config }
+  const cluster = await startCluster({ programs: bin })
+  const env = { ...process.env, KEELSON_CONFIG: cluster.config }
   const stopped = new AbortController()
   const run = (args: readonly string[]) =>
     promisify(execFile)(join(bin, 'keelson'), [...args, '--timeout', '5m'], {
@@ -36,7 +28,7 @@ export async function startPrograms(bin: string = ROOT): Promise<Programs> {
       signal: stopped.signal,
     })
   return {
-    origin: `https://${server}`,
+    origin: `https://${cluster.servers[0]}`,
     keelson: async (...args) => (await run(args)).stdout,
     async login(approve) {
       const running = run(['login'])
@@ -50,8 +42,7 @@ export async function startPrograms(bin: string = ROOT): Promise<Programs> {
     },
     async [Symbol.asyncDispose]() {
       stopped.abort()
-      await coordinator.stop()
-      await directory[Symbol.asyncDispose]()
+      await cluster[Symbol.asyncDispose]()
     },
   }
 }

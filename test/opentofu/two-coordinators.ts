@@ -1,13 +1,12 @@
 /** Two coordinator processes on one etcd, and three simulated nodes with a pool each. */
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+
 import { createEtcdClient, findLeader } from '@keelson/coordinator/store'
-import { freePort } from '@keelson/shared/testing'
 import { expect, vi } from 'vitest'
 import { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal } from '../../cli/src/testing/index.ts'
 import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
-import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
+import { startCluster } from '../programs/cluster.ts'
+import { until } from '../programs/index.ts'
 
 /** The running cluster. */
 export interface TwoCoordinators extends AsyncDisposable {
@@ -22,19 +21,19 @@ export interface TwoCoordinators extends AsyncDisposable {
 /** Starts it on free loopback ports. */
 export async function startTwoCoordinators(): Promise<TwoCoordinators> {
   await using cleanup = new AsyncDisposableStack()
-  const { path } = cleanup.use(await temporaryDirectory())
   const { endpoint } = cleanup.use(await startEtcd())
   const etcd = cleanup.adopt(await createEtcdClient({ endpoints: [endpoint] }), (one) =>
     one.close(),
   )
-  const config = join(path, 'config.yaml')
-  const ports = [await freePort(), await freePort()]
-  const servers = ports.map((port) => `127.0.0.1:${port}`).join()
+  const { config, coordinators, servers, startSimulatedNodes } = cleanup.use(
+    await startCluster({
+      coordinators: 2,
+      etcd: [endpoint],
+      flags: ['--lease-seconds=10'],
+      checksInvariants: false,
+    }),
+  )
 
-  function run(program: string, flags: string): Program {
-    const running = start(program, `run --log-level error ${flags}`.split(' '))
-    return cleanup.adopt(running, (one) => one.stop('SIGKILL'))
-  }
   async function attempt(line: string): Promise<string> {
     const terminal = createTestTerminal({ env: { KEELSON_CONFIG: config } })
     expect(await runCli(line.split(' '), terminal), terminal.output.stderr).toBe(0)
@@ -43,18 +42,7 @@ export async function startTwoCoordinators(): Promise<TwoCoordinators> {
   const ok = (line: string): Promise<string> =>
     vi.waitFor(() => attempt(line), { interval: 2_000, timeout: 300_000 })
 
-  const coordinators = new Map<number, Program>()
-  for (const port of ports) {
-    const own = `--data ${path}/${port} --listen 127.0.0.1:${port}`
-    const shared = `--lease-seconds 10 --servers ${servers} --store etcd://${endpoint}`
-    const context = `--cli-context ${port === ports[0] ? config : ''}`
-    coordinators.set(port, run('keelson-coordinator', `${own} ${shared} ${context}`))
-    await access(config)
-  }
-  const { token } = JSON.parse(await ok('cluster join-token create -o json'))
-  await writeFile(join(path, 'token'), token, { mode: 0o600 })
-  const nodes = `--count 3 --racks 3 --ephemeral --data ${path}/nodes`
-  run('keelson-sim-agent', `${nodes} --server ${servers} --join-token-file ${path}/token`)
+  startSimulatedNodes(3, '--ephemeral')
   for (const rack of 'abc') {
     await ok(`vm create probe --cpu 1 --memory 1GiB --node sim-${rack}-01 --dry-run`)
     await ok(`pool create local --node sim-${rack}-01 --kind FILE_THIN --path /pool`)
@@ -66,7 +54,7 @@ export async function startTwoCoordinators(): Promise<TwoCoordinators> {
     ok,
     async killLeader() {
       const address = await until('a leader', () => findLeader(etcd))
-      await coordinators.get(Number(address.split(':').at(-1)))!.stop('SIGKILL')
+      await coordinators[servers.indexOf(address)]!.stop('SIGKILL')
     },
     [Symbol.asyncDispose]: () => started.disposeAsync(),
   }

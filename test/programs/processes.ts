@@ -125,12 +125,13 @@ export async function until<T>(
   what: string,
   ask: () => Promise<T | undefined> | T | undefined,
   timeoutMs = 300_000,
+  intervalMs = 20,
 ): Promise<T> {
   const deadline = Date.now() + timeoutMs
   for (;;) {
     const answer = await ask()
     if (answer !== undefined) return answer
     if (Date.now() > deadline) throw new Error(`waited ${timeoutMs} ms for ${what}${lastFailure}`)
-    await delay(20)
+    await delay(intervalMs)
   }
 }

@@ -1,15 +1,12 @@
 /** A coordinator and a local agent that the torture test kills and immediately restarts. */
-import { mkdir, readdir, writeFile } from 'node:fs/promises'
+
+import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import {
-  ClusterServiceService,
-  NodeServiceService,
-  StoragePoolServiceService,
-} from '@keelson/shared/api'
+import { StoragePoolServiceService } from '@keelson/shared/api'
 import type { Rng } from '@keelson/shared/runtime'
-import { freePort } from '@keelson/shared/testing'
-import { access, connect, type PlainClient, type Program, start, until } from '../programs/index.ts'
+import { createCluster } from '../programs/cluster.ts'
+import { access, connect, type PlainClient, type Program, until } from '../programs/index.ts'
 
 /** What can be killed. */
 export type Victim = 'coordinator' | 'agent'
@@ -31,58 +28,22 @@ export interface TortureHost extends AsyncDisposable {
 
 /** Starts both programs and makes a pool named "torture". */
 export async function startHost(directory: string, rng: Rng): Promise<TortureHost> {
-  const port = await freePort()
-  const contextFile = join(directory, 'config.yaml')
-  const tokenFile = join(directory, 'token')
   const pool = join(directory, 'pool')
   const devices = join(directory, 'devices')
   await mkdir(pool)
+
+  const cluster = await createCluster({ directory, checksInvariants: false })
   const run: Record<Victim, () => Program> = {
-    coordinator: () =>
-      start('keelson-coordinator', [
-        'run',
-        '--data',
-        join(directory, 'coordinator'),
-        '--listen',
-        `127.0.0.1:${port}`,
-        '--cli-context',
-        contextFile,
-        '--log-level',
-        'warn',
-      ]),
-    agent: () =>
-      start('keelson-agent', [
-        'run',
-        '--data',
-        join(directory, 'agent'),
-        '--server',
-        `127.0.0.1:${port}`,
-        '--node',
-        'torture',
-        '--join-token-file',
-        tokenFile,
-        '--device-dir',
-        devices,
-        '--log-level',
-        'warn',
-      ]),
+    coordinator: cluster.startCoordinator,
+    agent: () => cluster.startAgent('torture', `--device-dir=${devices}`),
   }
   const programs: Partial<Record<Victim, Program>> = { coordinator: run.coordinator() }
-  const { server, authority, token } = await access(contextFile)
-  const client = connect(server, authority, token)
-  const joinToken = await until('the coordinator', () =>
-    client
-      .call(ClusterServiceService.createJoinToken, { validForSeconds: 3600, uses: 0, node: '' })
-      .catch(() => undefined),
-  )
-  await writeFile(tokenFile, joinToken.token, { mode: 0o600 })
+  await cluster.untilServing()
   programs.agent = run.agent()
-  await until('the agent', () =>
-    client.call(NodeServiceService.getNode, { name: 'torture' }).then(
-      ({ node }) => (node?.status?.phase === 2 ? true : undefined),
-      () => undefined,
-    ),
-  )
+  await cluster.untilOnline(1)
+
+  const { server, authority, token } = await access(cluster.config)
+  const client = connect(server, authority, token)
   await client.call(StoragePoolServiceService.createStoragePool, {
     name: 'torture',
     labels: {},
@@ -127,8 +88,7 @@ export async function startHost(directory: string, rng: Rng): Promise<TortureHos
     },
     async [Symbol.asyncDispose]() {
       client.close()
-      await programs.agent?.stop()
-      await programs.coordinator?.stop()
+      await cluster[Symbol.asyncDispose]()
     },
   }
 }

@@ -6,7 +6,7 @@ import { type RequestOptions, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createLogger } from '@keelson/shared/logging'
-import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { type Clock, systemClock, systemRng } from '@keelson/shared/runtime'
 import { parse } from 'yaml'
 import { openDataDirectory, parseInvocation } from './config/index.ts'
 import { type Coordinator, startCoordinator } from './coordinator.ts'
@@ -23,7 +23,7 @@ export interface CoordinatorTestbed {
 }
 
 /** An empty directory. */
-export function createCoordinatorTestbed(): CoordinatorTestbed {
+export function createCoordinatorTestbed(clock: Clock = systemClock): CoordinatorTestbed {
   const directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-http-'))
   const contextFile = join(directory.path, 'config.yaml')
   return {
@@ -35,7 +35,7 @@ export function createCoordinatorTestbed(): CoordinatorTestbed {
       const invocation = parseInvocation(['run', '--data', path, ...listen, ...flags])
       if (invocation.command !== 'run') throw new Error('not a run')
       return startCoordinator({
-        clock: systemClock,
+        clock,
         rng: systemRng,
         version: '',
         // High test load must not change the leader. A stopping coordinator resigns immediately.

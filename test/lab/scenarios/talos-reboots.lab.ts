@@ -1,7 +1,7 @@
 /** Reboots and upgrades through the fake Talos API, with a real coordinator and simulated nodes. */
-import { freePort } from '@keelson/shared/testing'
+
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest'
-import { access, start } from '../../programs/index.ts'
+import { startCluster } from '../../programs/cluster.ts'
 import { createFakeNode } from '../../talos/fake-node.ts'
 import { type FakeTalos, startFakeTalos } from '../../talos/machine-api.ts'
 import { startSimulatedNodes } from '../../talos/simulated-cluster.ts'
@@ -39,20 +39,13 @@ beforeAll(async () => {
     ),
   )
   keelson = stack.use(await createWorkstation(talos.talosconfig))
-  const server = `127.0.0.1:${await freePort()}`
-  const context = keelson.path('config.yaml')
-  const flags = [`--data=${keelson.path('data')}`, `--listen=${server}`, `--cli-context=${context}`]
-  stack.adopt(start('keelson-coordinator', ['run', ...flags, '--check']), (program) =>
-    program.stop(),
-  )
-  await access(context)
-  await vi.waitFor(() => json('cluster settings set node.offline-after=45s'), POLLING)
-  const { token } = await json('cluster join-token create')
+  const cluster = stack.use(await startCluster({ directory: keelson.path('') }))
+  await json('cluster settings set node.offline-after=45s')
   // The DRBD of Talos 1.12, which has no diskless clients.
   const agents = await startSimulatedNodes(stack, {
     directory: keelson.path(''),
-    server,
-    token,
+    server: cluster.servers[0]!,
+    token: cluster.joinToken,
     moduleVersion: '9.2.16',
   })
   for (const [index, agent] of agents.entries()) {

@@ -2,6 +2,7 @@
  * `vm ssh` through the real CLI, ssh, coordinator, agent relay, OVN and sshd. The guests are
  * network namespaces, so this needs no lab node.
  */
+
 import { execFileSync } from 'node:child_process'
 import { hash, randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -9,7 +10,6 @@ import { join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock as clock, createKeyedQueue, systemRng as rng } from '@keelson/shared/runtime'
-import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createOvnDriver } from '../../../agent/src/networks/ovn/driver.ts'
 import {
@@ -26,7 +26,8 @@ import { runCli } from '../../../cli/src/app/index.ts'
 import { createTestTerminal } from '../../../cli/src/testing/index.ts'
 import { execute, type Ran } from '../../e2e/cluster.ts'
 import { askerOf, untilPhase } from '../../machines/life.ts'
-import { access, start, temporaryDirectory, until } from '../../programs/index.ts'
+import { startCluster } from '../../programs/cluster.ts'
+import { temporaryDirectory, until } from '../../programs/index.ts'
 
 const AGENT = join(import.meta.dirname, '../../../agent/src/main.ts')
 const started = new AsyncDisposableStack()
@@ -140,14 +141,8 @@ beforeAll(async () => {
   mkdirSync('/run/sshd', { recursive: true })
   for (const key of ['host', 'user'])
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', path(key)])
-  const server = `127.0.0.1:${await freePort()}`
-  const files = ['--data', path('coordinator'), '--cli-context', path('config.yaml')]
-  const coordinator = start('keelson-coordinator', ['run', '--listen', server, ...files])
-  started.defer(async () => void (await coordinator.stop()))
-  await access(path('config.yaml'))
-  const { token } = await until('the coordinator', () =>
-    ask('cluster join-token create').catch(() => undefined),
-  )
+  const { joinToken: token, servers } = started.use(await startCluster({ directory }))
+  const server = servers[0]!
   await ask('cluster settings set node.offline-after=2m')
   const world = await createTestNodes(2)
   started.defer(world.stop)
