@@ -29,7 +29,7 @@
   leavesOut: Windows, PCI passthrough, huge pages, multiple NUMA nodes, VMware exports
 
 - integration: Networks
-  suites: [switches]
+  suites: ["lab: private-dns", switches]
   real: Open vSwitch, OVN
   versions: [openvswitch-switch, ovn-central]
   leavesOut: Kernel datapath
