@@ -45,6 +45,11 @@ async function main(invocation: Invocation): Promise<number> {
       await handOverConnection({ address, port: Number(port) })
       return 0
     }
+    case 'watchdog': {
+      const { runWatchdogCommand } = await import('./commands/watchdog.ts')
+      runWatchdogCommand(invocation.args)
+      return 0
+    }
     case 'plan':
       await (await import('./commands/plan.ts')).runPlanCommand(invocation.options, print)
       return 0

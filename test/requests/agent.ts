@@ -14,7 +14,7 @@ import {
   type PortReading,
   withDelta,
 } from '@keelson/shared/model'
-import { decodeItem } from '@keelson/shared/node-items'
+import { decodeItem, specField } from '@keelson/shared/node-items'
 import { summarizeStoredState } from '../../agent/src/ledger/index.ts'
 import { readBridgeSpec } from '../../agent/src/networks/bridges/spec.ts'
 import { readDesiredNetworking } from '../../agent/src/networks/ovn/desired-state.ts'
@@ -43,6 +43,8 @@ export interface TestAgent {
   disconnect(): void
   /** Reports its DRBD connections to this node as lost from now on. */
   losePeer(peer: string): void
+  /** Reports its connections to exactly these nodes as lost, and whether it has quorum. */
+  setReplication(lostPeers: readonly string[], hasQuorum: boolean): void
   /** Reports this status for its items of a kind from now on. */
   setStatus(kind: string, status: ObservedItem['status']): void
   reportPorts(ports: readonly PortReading[]): Promise<void>
@@ -99,6 +101,7 @@ export function createTestAgent(
   let items: readonly ObservedItem[] = []
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
   let hasNews = false
+  let quorum: { readonly quorum?: boolean } = {}
   let pools: PoolBehavior = { reflink: true, isSlow: false }
 
   function take(message: CoordinatorMessage): boolean {
@@ -120,7 +123,7 @@ export function createTestAgent(
     const jobs = backupStore.report(desired!)
     const replicas = storage.replicas.map((replica, index) => {
       const replication = apart.size > 0 && replicationState(desired!.replicas[index]!, { apart })
-      return replication ? { ...replica, replication } : replica
+      return replication ? { ...replica, replication: { ...replication, ...quorum } } : replica
     })
     const snapshots = storage.snapshots.filter(
       ({ phase }, index) =>
@@ -181,6 +184,12 @@ export function createTestAgent(
       apart.set(peer, 0)
       hasNews = true
     },
+    setReplication(lostPeers, hasQuorum) {
+      apart.clear()
+      for (const peer of lostPeers) apart.set(peer, 0)
+      quorum = { quorum: hasQuorum }
+      hasNews = true
+    },
     setStatus(kind, status) {
       statuses.set(kind, status)
       hasNews = true
@@ -225,7 +234,11 @@ function carryOut(item: DesiredItem, guests: Set<string>): ObservedItem {
   const { intent, kind, spec, uid } = item
   const phase = intent === 'Present' ? 'Ready' : 'Absent'
   const observed: ObservedItem = { kind, uid, phase, message: '', status: {} }
-  if (kind === 'machine') return { ...observed, status: { state: runVm(item, guests) } }
+  if (kind === 'machine') {
+    const failover = specField(kind, spec, 'failover')
+    const acknowledgement = failover && { failoverRevision: failover.revision }
+    return { ...observed, status: { state: runVm(item, guests), ...acknowledgement } }
+  }
   if (kind === 'bridge') readBridgeSpec(spec)
   if (kind !== 'image') return observed
   const written = decodeItem('image', 'spec', spec).volumes.map((volume) => volume.uid)

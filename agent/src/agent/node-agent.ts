@@ -23,6 +23,7 @@ import { acquireFileLock, type CommandRunner, createLocalRunner } from '@keelson
 import { openAddressBook } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import { isTalos } from '@keelson/shared/model'
+import { WATCHDOG_SERVICE_CAPABILITY } from '@keelson/shared/node-items'
 import { type Clock, createSteadyClock, type Rng } from '@keelson/shared/runtime'
 import { defaultNodeName, type RunOptions } from '../config/index.ts'
 import {
@@ -52,6 +53,7 @@ import {
 } from '../vms/index.ts'
 import { openVirsh } from '../vms/libvirt/index.ts'
 import { createSshDialer, sshDialerDepsOf, withSshRelay } from '../vms/ssh/index.ts'
+import { LEASE_FILE, startWatchdogService } from '../vms/watchdog/index.ts'
 import { createCrashingRunner } from './crashing-runner.ts'
 import { type Agent, createAgent } from './create-agent.ts'
 import { findSourceAddress, openNodeReplication } from './host-replication.ts'
@@ -167,7 +169,18 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
   })
   const facts = readNodeFacts(sysroot, replication?.facts)
   const fencesPods = Boolean(options.csiSocket && replication) && (await seesPodProcesses())
-  const capabilities = facts.capabilities.concat(fencesPods ? KUBEVIRT_WATCHDOG_CAPABILITY : [])
+  const isConnected = (): boolean => running?.cluster.isHeard() ?? false
+  const watchdogService = replication?.facts.quorum
+    ? await startWatchdogService(join(vmsDirectory, LEASE_FILE), isConnected, {
+        clock,
+        log,
+        runner,
+      })
+    : undefined
+  const capabilities = facts.capabilities.concat(
+    fencesPods ? KUBEVIRT_WATCHDOG_CAPABILITY : [],
+    watchdogService ? WATCHDOG_SERVICE_CAPABILITY : [],
+  )
   const agent = createAgent({
     node,
     facts: { ...facts, capabilities, transferAddress },
@@ -249,6 +262,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
   return {
     ...agent,
     async stop() {
+      watchdogService?.release()
       if (kubelet) await (await kubelet)?.close(PODS_WAIT_MS)
       if (watchdog) await watchdog.stop()
       await Promise.all([agent.stop(), credentials.stop()])

@@ -16,7 +16,7 @@ export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
   | { readonly command: 'plan'; readonly options: PlanOptions }
   | {
-      readonly command: 'inventory' | 'record-fixture' | 'hand-over' | 'connect'
+      readonly command: 'inventory' | 'record-fixture' | 'hand-over' | 'connect' | 'watchdog'
       readonly args: readonly string[]
     }
   | { readonly command: 'help' | 'version' }
@@ -109,7 +109,8 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
     first === 'inventory' ||
     first === 'record-fixture' ||
     first === 'hand-over' ||
-    first === 'connect'
+    first === 'connect' ||
+    first === 'watchdog'
   )
     return { command: first, args: rest }
   const { values, positionals } = parse(args)

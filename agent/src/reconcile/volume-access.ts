@@ -13,5 +13,7 @@ export interface LocalVolumeAccess {
   readonly isUsable: boolean
   /** Its DRBD resource is up on this node, but not promoted. */
   readonly isSecondary?: boolean
+  /** It accepts writes only with DRBD quorum. */
+  readonly needsQuorum?: boolean
   readonly sizeBytes: number
 }

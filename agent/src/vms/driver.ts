@@ -25,13 +25,12 @@ export function createVmDriver(
 ): ItemDriver<'machine', VmStep> {
   const vms = new Map<string, TrackedVm>()
   const services = createVmServices(node, vms, context, backends)
-  const { arrivals, departures, freezer, libvirt, rights, tending, watchdog } = services
+  const { arrivals, departures, freezer, libvirt, rights, selfFencing, tending } = services
   const monitor = createLibvirtMonitor(vms, services, context)
   const { hypervisor } = monitor
 
   function volumesChanged(): void {
     for (const uid of rights.refresh()) context.wake(uid)
-    watchdog.check()
   }
 
   function accept(items: ReadonlyMap<string, TrackedItem<'machine'>>): void {
@@ -43,6 +42,7 @@ export function createVmDriver(
       else vms.set(uid, { desired, item })
     }
     volumesChanged()
+    selfFencing.renew()
     arrivals.expect([...vms.values()].flatMap(expectedOf))
     for (const [uid, { desired }] of vms) {
       if (desired.refusal !== undefined) continue
@@ -107,7 +107,7 @@ export function createVmDriver(
     },
     async cancel() {
       tending.stop()
-      watchdog.stop()
+      selfFencing.stop()
       await Promise.all([monitor.stop(), departures.stop(), arrivals.stop()])
     },
     close: async () => libvirt.close(),

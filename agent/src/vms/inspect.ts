@@ -16,6 +16,7 @@ import { planCrash, planThaw, planVm, resolveDeviceLayout } from './plan.ts'
 import type { VmAction, VmPlanInput } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
 import type { RunCandidate, RunPermissions } from './run-permission.ts'
+import type { SelfFencing } from './self-fencing.ts'
 import { type DesiredVm, type ValidVm, volumesOf } from './spec.ts'
 import { buildVmReport, plainReport } from './status.ts'
 
@@ -42,6 +43,7 @@ export interface InspectOptions extends PerformOptions {
   readonly arrivals: IncomingMigrations
   readonly freezer: Freezer
   readonly rights: RunPermissions
+  readonly selfFencing: SelfFencing
   readonly log: Pick<Logger, 'warn'>
 }
 
@@ -216,6 +218,7 @@ async function lookAt(
     isDeleted,
     ...move,
     ...others,
+    isFenced: options.selfFencing.isFenced(uid),
     firmwareStamp,
     seen,
     notes,

@@ -5,8 +5,7 @@ import { systemRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { PeerConsent } from '../reconcile/index.ts'
-import { createKubeVirtFencer } from './kubevirt-watchdog.ts'
-import { WATCHDOG_MS } from './plan-fencing.ts'
+import { createKubeVirtFencer, WATCHDOG_MS } from './kubevirt-watchdog.ts'
 
 /** A process with QEMU's name argument that has a device open. */
 async function guest(name: string, device: string, isInPod = true): Promise<ChildProcess> {

@@ -5,7 +5,9 @@
 import { readdir, readFile, readlink, stat } from 'node:fs/promises'
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
 import type { ClusterView, Environment } from '../reconcile/index.ts'
-import { WATCHDOG_MS } from './plan-fencing.ts'
+
+/** How long a KubeVirt VM keeps running without quorum. The coordinator waits twice as long. */
+export const WATCHDOG_MS = 30_000
 
 /** Tells the coordinator that this node's KubeVirt VMs may fail over on loss of quorum. */
 export const KUBEVIRT_WATCHDOG_CAPABILITY = 'kubevirt-watchdog'

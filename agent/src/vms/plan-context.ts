@@ -18,8 +18,6 @@ export interface RunPermission {
   /** The worst verdict from the nodes of the VM's volumes, and the volume that it concerns. */
   readonly consent: PeerConsent
   readonly volume: string
-  /** Since when they refuse, in epoch milliseconds; undefined while they do not. */
-  readonly refusedSince?: number | undefined
   /** One of its volumes that is Secondary on this node. */
   readonly secondary?: string | undefined
   /** The name of a VM that must start first. */
@@ -51,6 +49,8 @@ export interface VmPlanInput {
   readonly host: DomainNodeSettings
   /** Undefined where nothing is against it. */
   readonly right?: RunPermission | undefined
+  /** The watchdog's timeout for the VM has run out. */
+  readonly isFenced?: boolean
   /** A snapshot wants its file systems still. */
   readonly isHeld?: boolean
   /** Differs when its TPM or UEFI has written; undefined if no volume keeps that. */

@@ -5,26 +5,20 @@
  */
 import type { RunPermission, VmPlan, VmPlanInput } from './plan-context.ts'
 
-/** How long a VM keeps running without quorum. The coordinator waits twice as long. */
-export const WATCHDOG_MS = 30_000
 const LOOK_AGAIN_MS = 1_000
 
 /** Why a fenced VM has ended. */
-export const FENCED: string = `self-fenced after ${WATCHDOG_MS / 1_000} s without coordinator and quorum`
+export const FENCED = 'self-fenced: its node had neither quorum nor a coordinator'
 
-/** Whether a VM must be killed, because the cluster may be about to restart it elsewhere. */
-export function mustFence(right: RunPermission | undefined, now: number): boolean {
-  if (right?.refusedSince === undefined || right.isHeard) return false
-  return now >= right.refusedSince + WATCHDOG_MS
-}
+/** Reports a VM that will be fenced, and has libvirt destroy one that the watchdog has missed. */
+export function planWatchdog({ isFenced, now, right, seen }: VmPlanInput): VmPlan | undefined {
+  if (right?.consent !== 'Refused' || !seen?.mark || seen.power.is === 'Off') return undefined
+  // A coordinator sees the loss of quorum itself, and removes the VM if it can run elsewhere.
+  if (right.isHeard) return undefined
 
-/** Reports a VM that will be fenced, and has libvirt destroy one that watchdog.ts has missed. */
-export function planWatchdog({ now, right, seen }: VmPlanInput): VmPlan | undefined {
-  if (right?.refusedSince === undefined || !seen?.mark || seen.power.is === 'Off') return undefined
   const message = `volume ${right.volume} has no quorum on the VM's node`
   const plan = { phase: 'Pending', state: 'Running', message } as const
-  if (right.isHeard) return undefined
-  if (!mustFence(right, now)) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
+  if (!isFenced) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
   return { ...plan, step: { type: 'Abandon', why: FENCED } }
 }
 

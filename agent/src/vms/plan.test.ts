@@ -146,7 +146,7 @@ it.each([
 
 describe('the right to a machine', () => {
   const alone = { isHeard: false, consent: 'Unknown', volume: 'root' } as const
-  const refused = { ...alone, consent: 'Refused', refusedSince: NOW - 30_000 } as const
+  const refused = { ...alone, consent: 'Refused' } as const
 
   it.each([
     [alone, 'boot-1', 'may have failed over'],
@@ -162,12 +162,12 @@ describe('the right to a machine', () => {
   })
 
   it.each([
-    [refused, 'Abandon'],
-    [{ ...refused, refusedSince: NOW - 29_999 }, undefined],
-    [{ ...refused, isHeard: true }, undefined],
-    [alone, undefined],
-  ] as const)('%j does this to its guest: %s', (right, type) => {
-    expect(plan(ON, STARTED, {}, { right }).step?.type).toBe(type)
+    [refused, true, 'Abandon'],
+    [refused, false, undefined],
+    [{ ...refused, isHeard: true }, true, undefined],
+    [alone, true, undefined],
+  ] as const)('%j, fenced: %s, does this to its guest: %s', (right, isFenced, type) => {
+    expect(plan(ON, STARTED, {}, { isFenced, right }).step?.type).toBe(type)
   })
 
   it('does not wait for a guest to shut down that cannot write', () => {

@@ -23,10 +23,13 @@ export interface RunPermissions {
   /** Rereads the volume states, and returns the UIDs of the VMs for which they changed. */
   refresh(): readonly string[]
   of(uid: string): RunPermission | undefined
+  /** The VM's volumes that accept writes only with quorum. */
+  quorumVolumesOf(uid: string): readonly string[]
 }
 
-interface Known extends Pick<RunPermission, 'consent' | 'refusedSince' | 'secondary' | 'volume'> {
+interface Known extends Pick<RunPermission, 'consent' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
+  readonly quorumVolumes: readonly string[]
   /** Differs when one of them stands otherwise. */
   readonly sight: string
 }
@@ -61,7 +64,7 @@ export function createRunPermissions(
       volume: saying(consent) ?? '',
       secondary: volumes.find((name) => all.get(name)?.isSecondary),
       volumes,
-      refusedSince: consent === 'Refused' ? (before?.refusedSince ?? clock.now()) : undefined,
+      quorumVolumes: volumes.filter((name) => all.get(name)?.needsQuorum),
       sight: JSON.stringify(volumes.map((name) => all.get(name))),
     }
   }
@@ -88,6 +91,7 @@ export function createRunPermissions(
         return isNews ? uid : []
       })
     },
+    quorumVolumesOf: (uid) => known.get(uid)?.quorumVolumes ?? [],
     of(uid) {
       const own = known.get(uid)
       const spec = specOf(vms.get(uid)?.desired)

@@ -21,9 +21,9 @@ import {
 import { openVmSwitchPorts } from './ports.ts'
 import { openVmRecordStore, type VmRecordStore } from './records.ts'
 import { createRunPermissions } from './run-permission.ts'
+import { createSelfFencing } from './self-fencing.ts'
 import { specOf, volumesOf } from './spec.ts'
 import { openVmSystem, type VmSystem } from './system.ts'
-import { createWatchdog, type Watchdog } from './watchdog.ts'
 
 /** Dependencies of the VM driver. */
 export interface VmDriverDeps {
@@ -86,7 +86,6 @@ export function openVmBackends(node: VmDriverDeps, context: DriverContext): VmBa
 /** The libvirt client, live migration, fencing and the other parts of a node's VM support. */
 export interface VmServices extends InspectOptions, VmBackends {
   readonly tending: VmHousekeeping
-  readonly watchdog: Watchdog
 }
 
 /** `machines` is the driver's live map, by UID. */
@@ -129,6 +128,6 @@ export function createVmServices(
     }),
     freezer: createFreezer({ ...parts, signal }),
     tending: createHousekeeping(vms, parts),
-    watchdog: createWatchdog(vms, parts),
+    selfFencing: createSelfFencing(vms, { ...parts, cluster, host: backends.system.fencing }),
   }
 }

@@ -8,6 +8,7 @@ import {
   type ItemReport,
   VM_TUNING,
   type VmState,
+  WATCHDOG_SERVICE_CAPABILITY,
 } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
@@ -80,6 +81,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       guest.startedAt ??= clock.now()
       const { startedAt } = guest
       const generation = spec?.generation
+      const failoverRevision = spec?.failover?.revision
       const diskCopy: DiskCopyStatus | undefined = spec?.diskCopy && {
         id: spec.diskCopy.id,
         state: spec.diskCopy.isSwitching ? 'Complete' : 'Mirrored',
@@ -87,7 +89,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       return {
         phase: 'Ready',
         message,
-        status: { state, startedAt, generation, diskCopy, addresses: [] },
+        status: { state, startedAt, generation, failoverRevision, diskCopy, addresses: [] },
       }
     }
     const unusable = isWaiting(guest) ? findUnusableVolume(guest) : undefined
@@ -119,6 +121,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       TPM_CAPABILITY,
       VM_TUNING,
       WATCHDOG_CAPABILITY,
+      WATCHDOG_SERVICE_CAPABILITY,
     ],
     accept(items) {
       for (const item of items) {

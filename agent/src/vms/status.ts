@@ -44,6 +44,7 @@ export function buildVmReport(
       movedTo,
       gaveUp: gaveUp || undefined,
       generation: step ? undefined : spec?.generation,
+      failoverRevision: spec?.failover?.revision,
       addresses: own,
     },
   }

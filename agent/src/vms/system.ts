@@ -16,6 +16,7 @@ import { findQemuProcess, isVmProcess } from './process.ts'
 import { readBootId } from './records.ts'
 import type { DiskSpec } from './spec.ts'
 import { readSizes, whyDiskUnusable } from './volumes.ts'
+import { createFencingHost, type FencingHost, LEASE_FILE } from './watchdog/index.ts'
 
 type Disk = Pick<DiskSpec, 'isReadOnly' | 'seed' | 'volume'>
 
@@ -40,8 +41,7 @@ export interface VmSystem {
   /** The PID of the VM's QEMU process, if it has one. */
   findProcess(uid: string): Promise<number | undefined>
   isProcess(uid: string, pid: number): Promise<boolean>
-  /** Sends SIGKILL. */
-  kill(pid: number): void
+  readonly fencing: FencingHost
   setOomScore(pid: number, score: number): Promise<void>
 }
 
@@ -81,7 +81,7 @@ export function openVmSystem({ deviceDirectory, runDirectory, sysroot }: VmDirec
 
     findProcess: (uid) => findQemuProcess(uid, sysroot),
     isProcess: (uid, pid) => isVmProcess(uid, pid, sysroot),
-    kill: (pid) => process.kill(pid, 'SIGKILL'),
+    fencing: createFencingHost(join(runDirectory, LEASE_FILE), sysroot),
     setOomScore: (pid, score) => setOomScore(pid, score, sysroot),
   }
 }

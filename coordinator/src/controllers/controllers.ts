@@ -7,6 +7,7 @@
  *   volume-phase    nodes, volumes     volumes (replicas of offline nodes, condition Compliant),
  *                                      moves tiebreakers to make way for data replicas
  *   machine-state   nodes, VMs         VMs (phase, conditions), moves them off lost nodes
+ *   failover        volumes, VMs       the same, for VMs without quorum
  *   hardware        profiles, inventory nodes (condition Conformant, allocatable), pools (Sound)
  *   disks           pools, tasks       pools (wear), drains failing ones, removes old tasks
  *   standbys        policies, VMs      VMs (failover node), events if capacity is lacking
@@ -44,6 +45,7 @@ import { advanceBackups, concernsBackups } from './backups.ts'
 import { backUpCluster, type ClusterBackupDeps } from './cluster-backups.ts'
 import { reconcileDisks } from './disks.ts'
 import { advanceExports } from './exports.ts'
+import { createFailoverController, FAILOVER_PERIOD_MS } from './failover.ts'
 import { createFailoverNodeController, type FailoverNodeDeps } from './failover-nodes.ts'
 import { createHardwareController } from './hardware.ts'
 import { createHealingController } from './healing.ts'
@@ -193,6 +195,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('node-liveness', LIVENESS_PERIOD_MS, createLivenessController),
     volumePhase,
     vmState,
+    start('failover', FAILOVER_PERIOD_MS, createFailoverController),
     hardware,
     standbys,
     rebalance,

@@ -1,14 +1,12 @@
 /** Controller that refreshes the phases and conditions of VMs and starts their failover. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
-import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
+import type { Clock } from '@keelson/shared/runtime'
 import {
   type Admission,
   hasStalePhase,
   nodesAwaitingVms,
-  QUORUM_FAILOVER_DELAY_MS,
   vmsNeedingFailover,
-  vmsWithoutQuorum,
 } from '../kinds/index.ts'
 import { createSelection, type StateView } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
@@ -33,25 +31,17 @@ const SEARCHES_PER_PASS = 500
 
 /**
  * Updates phases at once, and checks the slower placement rules round-robin. Reschedules VMs whose
- * node is confirmed off or has long lacked quorum.
+ * node is confirmed off.
  */
 export function createVmController(deps: VmDeps): () => Promise<void> {
   const { admission, clock, pipeline } = deps
   const { state } = pipeline
   const inTurn = createRoundRobin<string>(VMS_PER_PASS)
   const searching = createRoundRobin<string>(SEARCHES_PER_PASS)
-  const steady = createSteadyClock(clock)
-  /** When each VM lost quorum; the timers restart with the coordinator. */
-  let since = new Map<string, number>()
   let lookedUpTo: number | undefined
   return async () => {
     for (const name of searching(vmsNeedingFailover(state)))
-      await isolate(deps, `vm/${name}`, () => findPlace(name))
-    const now = steady.now()
-    since = new Map(vmsWithoutQuorum(state).map((name) => [name, since.get(name) ?? now]))
-    for (const [name, at] of since)
-      if (now - at >= QUORUM_FAILOVER_DELAY_MS)
-        await isolate(deps, `vm/${name}`, () => findPlace(name, true))
+      await isolate(deps, `vm/${name}`, () => failOver(deps, { name, isOutvoted: false }))
     for (const node of nodesAwaitingVms(state))
       await isolate(deps, `node/${node}`, () =>
         pipeline.submit(admission.plain('ReturnVms', ACTOR, { node })),
@@ -62,25 +52,31 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
     const stale = await findInBatches(clock, touchedSince(state, lookedUpTo) ?? names, (some) =>
       some.filter((name) => tryInspectRecord(deps, `vm/${name}`, () => hasStalePhase(state, name))),
     )
-    const all = [...new Set([...stale, ...judged])]
-    await submitInBatches(deps, all, {
-      size: VMS_PER_COMMAND,
-      subjectOf: (name) => `vm/${name}`,
-      commandOf: (machines) => admission.plain('RefreshVirtualMachines', ACTOR, { machines }),
-    })
+    await refreshVms(deps, [...new Set([...stale, ...judged])])
     lookedUpTo = position
   }
+}
 
-  /** Leaves it as it is if there is no place: there may be one at the next pass. */
-  async function findPlace(name: string, isOutvoted = false): Promise<void> {
-    try {
-      const move = { name, toNode: '', isOutvoted }
-      await pipeline.submit(admission.plain('MoveVirtualMachine', ACTOR, move))
-    } catch (error) {
-      const { code } = KeelsonError.from(error)
-      if (code !== 'RESOURCE_EXHAUSTED' && code !== 'FAILED_PRECONDITION') throw error
-    }
+/** Restarts a VM on another node. One that cannot move now is left for a later pass. */
+export async function failOver(
+  { admission, pipeline }: VmDeps,
+  move: { readonly name: string; readonly isOutvoted: boolean },
+): Promise<void> {
+  try {
+    await pipeline.submit(admission.plain('MoveVirtualMachine', ACTOR, { ...move, toNode: '' }))
+  } catch (error) {
+    const { code } = KeelsonError.from(error)
+    if (code !== 'RESOURCE_EXHAUSTED' && code !== 'FAILED_PRECONDITION') throw error
   }
+}
+
+/** Derives the phases and conditions of these VMs again. */
+export async function refreshVms(deps: VmDeps, names: readonly string[]): Promise<void> {
+  await submitInBatches(deps, names, {
+    size: VMS_PER_COMMAND,
+    subjectOf: (name) => `vm/${name}`,
+    commandOf: (machines) => deps.admission.plain('RefreshVirtualMachines', ACTOR, { machines }),
+  })
 }
 
 /** VMs whose phase may have changed since a journal position; undefined means all. */

@@ -74,7 +74,7 @@ function reactOrWait<T>(
     const isOff = type.blocksWorkload && policy.isConfirmedOff(state, node)
     const timeoutMs = isOff
       ? 0
-      : (type.nodeTimeoutMs?.(record, node) ?? policy.healingDelayMs(state, node))
+      : (type.nodeTimeoutMs?.(record, node, state) ?? policy.healingDelayMs(state, node))
     const loss = lossOf(draft, node, timeoutMs)
     if (!loss) {
       urgent ??= wait.remedy ? wait : boundedOfflineWait(node, timeoutMs, !!type.blocksWorkload)

@@ -72,7 +72,7 @@ export interface OperationType<T, Stage extends string = string> {
   waitingFor(state: StateView, record: T): readonly Wait[]
   readonly onNodeLost: Readonly<Record<Stage, NodeLossHandler<T>>>
   /** How long a node may be offline before it is lost. The default is the healing delay. */
-  nodeTimeoutMs?(record: T, node: string): number | undefined
+  nodeTimeoutMs?(record: T, node: string, state: StateView): number | undefined
   /** The subject is unusable meanwhile, so a node that is confirmed off is lost at once. */
   readonly blocksWorkload?: true
   /** Cleans up when the operation yields to a request. */

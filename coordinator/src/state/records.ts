@@ -42,6 +42,14 @@ export interface ClusterInfo {
   readonly transitEncryption?: 'Enabling' | 'Enabled' | 'Disabling' | 'Removing'
   /** When a planned shutdown began; absent while the cluster runs. */
   readonly shutDownAt?: number
+  /** The setting `vm.failover-after`; absent if it was never changed. */
+  readonly failover?: {
+    readonly afterMs: number
+    /** Identifies this change of the setting. Nodes acknowledge it for each VM. */
+    readonly revision: number
+    /** The highest value so far, which a node may use until it acknowledges this one. */
+    readonly longestMs: number
+  }
   /** The CPU model of new VMs that name none; absent for "host-model". */
   readonly defaultCpuModel?: string
   /** Cluster settings that differ from their defaults and have no field of their own, by name. */

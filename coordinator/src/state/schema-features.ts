@@ -100,4 +100,6 @@ export const NEW_IN_SCHEMA_21: NewFeatures = {
 }
 
 /** Features that need schema version 22. */
-export const NEW_IN_SCHEMA_22: NewFeatures = {}
+export const NEW_IN_SCHEMA_22: NewFeatures = {
+  cluster: ({ failover }) => failover && 'cluster setting vm.failover-after',
+}

@@ -14,6 +14,7 @@ export type {
 } from './backup-job.ts'
 export { type BridgePortSpec, HOST_NAT, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'
+export * from './failover-timers.ts'
 export type { ImageVolume } from './image.ts'
 export type { MigrationOrder } from './migration.ts'
 export type { DhcpSpec, NetworkSpec, SubnetSpec } from './network.ts'

@@ -97,6 +97,8 @@ const spec = v.object({
   generationId: v.optional(text('UUID', /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)),
   layout: v.optional(layout),
   move: v.optional(migrationOrder),
+  /** The setting `vm.failover-after`; absent if it was never changed. */
+  failover: v.optional(v.object({ afterMs: integer(1_000), revision: integer(0) })),
 })
 
 /** "Arriving": the guest still runs on the migration source. */
@@ -129,6 +131,8 @@ const status = v.object({
   /** Why the agents relay the current migration; absent if QEMU sends the memory directly. */
   relayReason: v.optional(v.string()),
   diskCopy: v.optional(diskCopyStatus),
+  /** The revision of `failover` that the node's watchdog enforces. */
+  failoverRevision: v.optional(integer(0)),
   /** The spec's generation, once it is fully applied. */
   generation: v.optional(integer(0)),
   layout: v.optional(layout),

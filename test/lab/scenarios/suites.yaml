@@ -91,6 +91,13 @@
   versions: [systemd-container]
   leavesOut: Kernel modules, IPv6, `sudo`, default election timeouts
 
+- integration: Watchdog service
+  suites: [watchdog]
+  real: systemd in a container
+  simulated: the agent, DRBD, QEMU
+  versions: [systemd-container]
+  leavesOut: Suspended I/O
+
 - integration: Enrollment, reboots
   suites: [enroll, reboot]
   real: systemd, sshd

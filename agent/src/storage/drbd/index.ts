@@ -2,4 +2,5 @@
 export * from './drbd-driver.ts'
 export * from './driver.ts'
 export * from './fake/index.ts'
+export { readResourcesWithoutQuorum } from './kernel/index.ts'
 export type { DrbdNode } from './kernel-module.ts'

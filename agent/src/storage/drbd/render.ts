@@ -2,8 +2,10 @@
  * Renders a DRBD resource's configuration for the installed module. The output is deterministic, so
  * its hash shows whether the kernel is up to date. Pure.
  */
+
 import { createHash } from 'node:crypto'
 import type { DesiredPeer } from '@keelson/shared/model'
+import { QUORUM_PING_SECONDS } from '@keelson/shared/node-items'
 import { pairSecret } from '@keelson/shared/pki'
 import type { ResourceConfig } from './driver.ts'
 import { OPTION_SECTIONS, type OptionSection, sortOptions } from './options.ts'
@@ -101,6 +103,8 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
     },
     net: {
       'verify-alg': 'crc32c',
+      // The failover delay assumes that an isolated node notices it this quickly.
+      ...(replication.quorum && { 'ping-int': String(QUORUM_PING_SECONDS) }),
       ...resync.net,
       ...wanted.net,
       protocol: replication.protocol,

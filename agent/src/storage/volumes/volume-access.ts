@@ -23,7 +23,9 @@ export function volumeAccessByName(
         : seen?.phase === 'Ready'
       const consent = consentOf(wanted, seen)
       const isSecondary = seen?.replication?.role === 'Secondary'
-      return [wanted.volume, { consent, isUsable, isSecondary, sizeBytes: seen?.sizeBytes ?? 0 }]
+      const needsQuorum = wanted.replication?.quorum === true
+      const sizeBytes = seen?.sizeBytes ?? 0
+      return [wanted.volume, { consent, isUsable, isSecondary, needsQuorum, sizeBytes }]
     }),
   )
 }

@@ -8,12 +8,11 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision, ReleasedWorkloads } from '../../common/command.ts'
 import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
-import { connectedPeerOf, isUsedOn } from '../../storage/replica/unreachable-node.ts'
+import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { nodeLossImpact } from './remove-lost.ts'
+import { JUST_NOW, refuseStillReplicating } from './still-running.ts'
 
 const MAXIMUM_REASON_LENGTH = 200
-/** Until its session has ended, and the last connection of DRBD. */
-const JUST_NOW = 'if it was switched off just now, try again in 15 s'
 
 /** Releases the node's workloads; FAILED_PRECONDITION if the node is still reachable. */
 export function decideConfirmNodeOff(
@@ -50,15 +49,7 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
       JUST_NOW,
     )
   }
-  for (const volume of [...state.nodeIndex.volumesOn(name)].sort()) {
-    const witness = connectedPeerOf(state, state.volumes.get(volume)!, name)
-    if (witness === undefined) continue
-    refuseOccupied(
-      `node "${name}" is not off: its agent is unreachable, but ${witness} still replicates ` +
-        `volume "${volume}" with it`,
-      JUST_NOW,
-    )
-  }
+  refuseStillReplicating(state, name)
 }
 
 /** What a confirmation that the node is off would release. */

@@ -49,6 +49,7 @@ import {
   withPlacement,
 } from '../../vms/vm/place.ts'
 import { deleteInventory } from './hardware.ts'
+import { refuseStillReplicating } from './still-running.ts'
 
 /** What is lost if the node never returns. */
 export function nodeLossImpact(state: StateView, node: string): NodeLossImpact {
@@ -113,6 +114,8 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
         details: [`to drain it: keelson node drain ${name}`],
       },
     )
+  // Its VMs start elsewhere at once, and nothing would stop their first guests.
+  refuseStillReplicating(state, name)
   const { degraded, lost } = losses
   if (lost.length > 0 && !acceptDataLoss && command.dryRun !== true)
     throw new KeelsonError(

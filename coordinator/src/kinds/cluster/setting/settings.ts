@@ -3,6 +3,7 @@
  * so a new setting needs only an entry here.
  */
 
+import { DEFAULT_FAILOVER_AFTER_MS } from '@keelson/shared/node-items'
 import {
   isTransitEncryptionOn,
   setTransitEncryption,
@@ -10,6 +11,7 @@ import {
 import { replicationField } from '../../storage/replication/settings.ts'
 import { defaultCpuModel, HOST_MODEL, setDefaultCpuModel } from '../../vms/vm/cpu-model.ts'
 import { setVmEngine } from '../../vms/vm/engine-setting.ts'
+import { failoverAfterMs, setFailoverAfter } from '../../vms/vm/failover-delay.ts'
 import { defineSetting } from './define.ts'
 import {
   BASE_URL,
@@ -163,6 +165,14 @@ export const SETTINGS = {
     default: 'auto',
     read: (state) => state.cluster.get('info')?.vmEngine ?? 'auto',
     write: setVmEngine,
+  }),
+  vmFailoverAfterMs: defineSetting({
+    name: 'vm.failover-after',
+    description: 'Time without quorum before a VM restarts on another node',
+    type: duration('15s', '30m'),
+    default: DEFAULT_FAILOVER_AFTER_MS,
+    read: failoverAfterMs,
+    write: setFailoverAfter,
   }),
   vmMemoryBytes: defineSetting({
     name: 'vm.memory',

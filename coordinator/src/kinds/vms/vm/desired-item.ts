@@ -7,6 +7,7 @@ import { rescueDisks, type StateView, type VmRecord } from '../../../state/index
 import { vmGenerationId } from '../../common/generation-id.ts'
 import { ETHERNET_MTU, INTEGRATION_BRIDGE } from '../../networks/network/records.ts'
 import { buildCloudInitSeed } from '../cloud-init/index.ts'
+import { desiredFailover } from './failover-delay.ts'
 import { desiredLayout, storageNameOfDisk } from './layout.ts'
 import { needsPlacement } from './phase.ts'
 import { stopSecondsOf } from './stop-grace.ts'
@@ -84,6 +85,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
     layout: desiredLayout(state, vm),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,
+    failover: desiredFailover(state),
   }
 }
 

@@ -7,8 +7,10 @@ import type {
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
+import { failoverDelayMs } from './failover-delay.ts'
+import { NO_QUORUM, volumesWithoutQuorum, whyWaitsForQuorum } from './lost-quorum.ts'
 import { whyNotLiveMigratable } from './migratability.ts'
-import { QUORUM_FAILOVER_DELAY_MS, whyNoQuorumFailover } from './quorum-failover.ts'
+import { whyNoQuorumFailover } from './quorum-failover.ts'
 
 type Found = Omit<Condition, 'lastTransitionAt'>
 
@@ -30,7 +32,10 @@ export function engineConditions(
     reason: why?.reason ?? 'Migratable',
     message: why?.message ?? '',
   }
-  const ready = phase === 'Unknown' ? unknown(state, vm) : readyCondition(engine, node, phase)
+  const ready =
+    phase === 'Unknown'
+      ? unknown(state, vm)
+      : (noQuorum(state, vm) ?? readyCondition(engine, node, phase))
   return [ready, ...(node === '' ? [] : [migratable])]
 }
 
@@ -45,9 +50,22 @@ function unknown(state: StateView, vm: VirtualMachine): Found {
   const why = isOpen ? whyNoQuorumFailover(state, vm) : undefined
   const waits = why
     ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
-    : ` and has lost quorum: the VM can fail over after ${QUORUM_FAILOVER_DELAY_MS / 1_000} s`
+    : ` and has lost quorum: the VM can fail over after ${failoverDelayMs(state, vm) / 1_000} s`
   const message = `${node} is offline${isOpen ? waits : ''}`
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
+}
+
+/** The engine reports a guest as Running even while all its writes hang. */
+function noQuorum(state: StateView, vm: VirtualMachine): Found | undefined {
+  const [volume] = volumesWithoutQuorum(state, vm)
+  if (!volume) return undefined
+
+  const obstacle = whyWaitsForQuorum(state, vm)
+  const outlook = obstacle
+    ? `it waits, because ${obstacle}`
+    : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow`
+  const message = `the VM cannot write: volume ${volume.meta.name} has no quorum on ${vm.status.node}; ${outlook}`
+  return { type: 'Ready', status: 'False', reason: NO_QUORUM, message }
 }
 
 function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {

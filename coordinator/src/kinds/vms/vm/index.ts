@@ -65,10 +65,7 @@ declare module '../../common/command.ts' {
       readonly toNode: string
       /** It may be stopped and started again if it cannot be migrated live. */
       readonly allowRestart?: boolean
-      /**
-       * Its unreachable node has been without quorum on its volumes long enough to have self-fenced
-       * it.
-       */
+      /** Its node has been without quorum on its volumes for the whole failover delay. */
       readonly isOutvoted?: boolean
       /** Its single-replica disks move to the target first. */
       readonly withLocalDisks?: boolean | undefined

@@ -10,6 +10,7 @@ import {
   waitsOfChild,
 } from '../../../operations/index.ts'
 import type { Draft, VmRecord } from '../../../state/index.ts'
+import { failoverDelayMs } from './failover-delay.ts'
 import {
   advanceDiskMoves,
   currentDiskMove,
@@ -19,7 +20,6 @@ import {
 import { liveMigrationTarget } from './migratability.ts'
 import { withoutTarget } from './migration.ts'
 import { withDerivedStatus } from './place.ts'
-import { QUORUM_FAILOVER_DELAY_MS } from './quorum-failover.ts'
 
 /** A migration between nodes. It ends on its engine's reports, or when either node is lost. */
 export const vmMigration: OperationType<VmRecord, 'MovingDisks' | 'Migrating' | 'Arrived'> = {
@@ -58,7 +58,7 @@ export const vmMigration: OperationType<VmRecord, 'MovingDisks' | 'Migrating' | 
   },
   onNodeLost: { MovingDisks: onNodeLost, Migrating: onNodeLost, Arrived: keepWaiting },
   // The migration must not delay a failover.
-  nodeTimeoutMs: () => QUORUM_FAILOVER_DELAY_MS,
+  nodeTimeoutMs: (vm, _node, state) => failoverDelayMs(state, vm),
   blocksWorkload: true,
 }
 

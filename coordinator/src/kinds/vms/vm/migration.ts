@@ -5,7 +5,7 @@
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { EngineReport, Node, PlacementReport, VirtualMachine } from '@keelson/shared/model'
+import type { EngineReport, PlacementReport, VirtualMachine } from '@keelson/shared/model'
 import {
   endOperation,
   requireNoConflict,
@@ -13,13 +13,7 @@ import {
   startOperation,
 } from '../../../operations/index.ts'
 import { demandOfVm, type VmPlacement, vmWarnings } from '../../../placement/index.ts'
-import {
-  createDraft,
-  createSelection,
-  type Draft,
-  type StateView,
-  type VmRecord,
-} from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import {
@@ -31,6 +25,8 @@ import {
 } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
+import { detachFrom } from '../../storage/volume/attach.ts'
+import { failoverDelayMs } from './failover-delay.ts'
 import {
   describeSnapshotsLeftBy,
   localVolumesOf,
@@ -38,6 +34,7 @@ import {
   whyDisksCannotFollow,
   withoutLocalDisks,
 } from './local-disks.ts'
+import { canRestartBesideQuorum, nodesWithoutQuorum, volumesWithoutQuorum } from './lost-quorum.ts'
 import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
 import { relayRemark } from './migration-relay.ts'
 import { hasGuest, needsPlacement, runsOnAssignedNode } from './phase.ts'
@@ -48,7 +45,7 @@ import {
   withDerivedStatus,
   withPlacement,
 } from './place.ts'
-import { QUORUM_FAILOVER_DELAY_MS, whyNoQuorumFailover } from './quorum-failover.ts'
+import { whyNoQuorumFailover } from './quorum-failover.ts'
 import { reservationWithGuest } from './reservation.ts'
 
 /** Moves a VM, or has its engine do it; the one under way if it goes there already. */
@@ -69,46 +66,6 @@ export function decideMoveVirtualMachine(
   return draft.decision({ name, ...migrateVm(draft, { ...command, leaveSnapshots }) })
 }
 
-/**
- * VMs to restart elsewhere, highest priority first: their node is confirmed off, or was removed
- * while no other had capacity.
- */
-export function vmsNeedingFailover(state: StateView): readonly string[] {
-  const onOffNodes = off(state.nodes).flatMap(({ meta: { name: node } }) =>
-    [...state.nodeIndex.vmsOn(node)]
-      .map((name) => state.virtualMachines.get(name)!)
-      .filter(({ status }) => status.node === node),
-  )
-  return movable([...hostless(state.virtualMachines), ...onOffNodes])
-}
-
-/** VMs whose unreachable node currently lacks quorum, in the same order. */
-export function vmsWithoutQuorum(state: StateView): readonly string[] {
-  const silent = unknown(state.virtualMachines).filter(mayMove)
-  return movable(silent.filter((vm) => !whyNoQuorumFailover(state, vm)))
-}
-
-const off = createSelection((node: Node) => currentOffConfirmation(node) !== undefined)
-const hostless = createSelection(({ status }: VirtualMachine) => status.node === '')
-const unknown = createSelection(({ status }: VirtualMachine) => status.phase === 'Unknown')
-
-function mayMove({ meta, spec, status }: VirtualMachine): boolean {
-  return (
-    status.engine !== undefined &&
-    needsPlacement(spec) &&
-    meta.deletionRequestedAt === undefined &&
-    !spec.rules.pinned &&
-    spec.evictionPolicy !== 'Block'
-  )
-}
-
-function movable(vms: readonly VirtualMachine[]): string[] {
-  return vms
-    .filter(mayMove)
-    .sort((a, b) => b.spec.priority - a.spec.priority || (a.meta.name < b.meta.name ? -1 : 1))
-    .map(({ meta }) => meta.name)
-}
-
 type Asked = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
 
 /** The same within a larger decision; a refusal comes before the first write. */
@@ -121,6 +78,14 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
   const isEnded = isOutvoted || currentOffConfirmation(state.nodes.get(node)) !== undefined
   requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
   refuseToMove(vm, toNode, isEnded)
+
+  if (canRestartBesideQuorum(state, vm)) {
+    if (!allowRestart && !asked.isOutvoted) refuseLive(name, `: it has no quorum on ${node}`)
+    return restartBesideQuorum(draft, vm, asked)
+  }
+  // A failover that is no longer needed must not turn into a live migration.
+  if (asked.isOutvoted && !isEnded) refuseVm(name, `does not need to fail over from ${node}`)
+
   const isRun = runsOnAssignedNode(vm) && !isEnded
   if (isRun && asked.withLocalDisks && localVolumesOf(state, vm).length > 0)
     return migrateWithDisks(draft, vm, asked)
@@ -155,6 +120,27 @@ interface StartedMigration {
   readonly report: PlacementReport
   /** The snapshots that cannot follow the VM's disks. */
   readonly notes?: readonly string[]
+}
+
+/** Moves a VM off an online node without quorum. That node kills the guest, then releases it. */
+function restartBesideQuorum(draft: Draft, vm: VirtualMachine, asked: Asked): StartedMigration {
+  const { dryRun = false, name, toNode } = asked
+  const { stamp, state } = draft
+  const { node } = vm.status
+
+  const excludedNodes = nodesWithoutQuorum(state, vm)
+  const limits = { excludedNodes, isFailover: true, ...(toNode !== '' && { nodes: [toNode] }) }
+  const placement = placeExistingVm(state, vm, limits, dryRun)
+  if (placement.node === '') throw notPlaceable(placement.report)
+
+  // QEMU cannot exit while its writes are suspended. The demotion fails them, unacknowledged.
+  for (const { meta } of volumesWithoutQuorum(state, vm)) detachFrom(draft, meta.name, node)
+
+  const way = `from ${node} to ${placement.node}`
+  draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
+  draft.event('Warning', 'VirtualMachineFailover', `vm/${name}`, `${way}: ${node} has no quorum`)
+  draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
+  return { report: recordVmPlacementWarnings(draft, vm, placement) }
 }
 
 /** Targets whose pools are tried before a migration with disks is refused. */
@@ -205,11 +191,13 @@ function startMigration(draft: Draft, vm: VmRecord, placement: VmPlacement): Sta
 }
 
 /** The VM's next node does not wait for this one to release it. */
-function noteOutvoted(draft: Draft, { meta: { name }, status: { node } }: VirtualMachine): void {
+function noteOutvoted(draft: Draft, vm: VirtualMachine): void {
+  const { name } = vm.meta
+  const { node } = vm.status
   const id = assignmentRecordId(node, { kind: 'machine', name })
   const item = draft.get('hostItem', id)
   if (item) draft.put('hostItem', id, { ...item, isOutvoted: true })
-  const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${QUORUM_FAILOVER_DELAY_MS / 1_000} s`
+  const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${failoverDelayMs(draft.state, vm) / 1_000} s`
   draft.event('Warning', 'VirtualMachineOutvoted', `vm/${name}`, message)
 }
 

@@ -10,6 +10,7 @@ import { isReplicated } from '../../storage/volume/attach.ts'
 import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { shouldGuestRun, vmSpec } from './desired-item.ts'
+import { recordFailoverRevision } from './failover-delay.ts'
 import { recordCpuRefusal, recordGuestCpu } from './guest-cpu.ts'
 import { recordLayout } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -89,6 +90,7 @@ function nodesOf(state: StateView, name: string): readonly string[] {
 function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'machine'>): void {
   const { name, node } = assignment
   const { addresses = [], gaveUp, generation, relayReason, startedAt, state } = report.status
+  recordFailoverRevision(draft, assignment, report.status.failoverRevision)
   if (report.status.diskCopy) recordCopyStatus(draft, node, report.status.diskCopy)
   // The report of a failed migration can be repeated after the next one has begun.
   if (relayReason !== undefined && gaveUp === undefined) recordRelay(draft, name, relayReason)

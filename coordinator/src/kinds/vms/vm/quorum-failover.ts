@@ -14,9 +14,6 @@ const WATCHDOGS: ReadonlyMap<string | undefined, string> = new Map([
   ['KubeVirt', 'kubevirt-watchdog'],
 ])
 
-/** How long the node must lack quorum: twice its self-fencing timeout. */
-export const QUORUM_FAILOVER_DELAY_MS = 60_000
-
 /** Whether the VM's agent stops it when its volumes lose quorum. */
 export function hasSelfFencing(state: StateView, { status }: VirtualMachine): boolean {
   const capabilities = state.nodes.get(status.node)?.status.capabilities ?? []

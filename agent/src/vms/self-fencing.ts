@@ -1,0 +1,127 @@
+/**
+ * The agent's part in self-fencing. It renews the lease for the watchdog service, runs a watchdog
+ * of its own on the same lease, and records why a fenced VM has stopped.
+ */
+import {
+  SESSION_DETECTION_MS,
+  selfFenceAfterMs,
+  WATCHDOG_TICK_MS,
+} from '@keelson/shared/node-items'
+import type { Timer } from '@keelson/shared/runtime'
+import type { Environment } from '../reconcile/index.ts'
+import { FENCED } from './plan-fencing.ts'
+import type { VmRecordStore } from './records.ts'
+import type { RunPermissions } from './run-permission.ts'
+import { type DesiredVm, specOf } from './spec.ts'
+import { type FencingHost, type Lease, type LeasedVm, startWatchdog } from './watchdog/index.ts'
+
+/** What self-fencing needs. */
+export interface SelfFencingOptions extends Pick<Environment, 'clock' | 'log'> {
+  readonly host: FencingHost
+  readonly cluster: Environment['cluster']
+  readonly rights: Pick<RunPermissions, 'quorumVolumesOf'>
+  readonly notebook: VmRecordStore
+  /** Queues a task behind the other work on a VM. */
+  readonly run: (uid: string, task: () => Promise<void>) => Promise<void>
+  readonly onNews: (uid: string) => void
+}
+
+/** The self-fencing of an agent. */
+export interface SelfFencing {
+  /** Publishes the lease. Call it when the desired VMs change, before any of them is planned. */
+  renew(): void
+  isFenced(uid: string): boolean
+  /** The last lease stays in force for the watchdog service. */
+  stop(): void
+}
+
+/** A longer gap between renewals means that the agent was not running. */
+const STALL_MS = 3 * WATCHDOG_TICK_MS
+
+/** Protects `vms`, the driver's live map by UID. */
+export function createSelfFencing(
+  vms: ReadonlyMap<string, { readonly desired: DesiredVm; readonly isForeign?: boolean }>,
+  { clock, cluster, host, log, notebook, onNews, rights, run }: SelfFencingOptions,
+): SelfFencing {
+  let lease: Lease | undefined
+  let stalledAt = Number.NEGATIVE_INFINITY
+  let timer: Timer | undefined
+  let isPublished = false
+  let isStopped = false
+
+  const watchdog = startWatchdog({
+    clock,
+    log,
+    now: host.now,
+    readLease: () => lease,
+    async volumesWithoutQuorum() {
+      const volumes = [...(cluster?.standings() ?? [])]
+      return new Set(volumes.flatMap(([name, { consent }]) => (consent === 'Refused' ? name : [])))
+    },
+    async kill(uids) {
+      const killed = await host.kill(uids)
+
+      // Not awaited: the VM's queue may be stuck in a libvirt call.
+      for (const uid of uids.filter((one) => !watchdog.isFenced(one))) {
+        recordFenced(uid).catch((err) => log.warn({ err, item: uid }, 'cannot record self-fencing'))
+      }
+      return killed
+    },
+  })
+
+  /** libvirt takes the kill for a crash, also if it came from the watchdog service. */
+  async function recordFenced(uid: string): Promise<void> {
+    const ended = { at: clock.now(), why: FENCED, isFailure: true }
+
+    await run(uid, async () => {
+      const notes = await notebook.read(uid)
+      const wasRunning = notes.startedAt !== undefined && notes.ended?.isFailure !== false
+      if (wasRunning) await notebook.write(uid, { ...notes, ended })
+    })
+    onNews(uid)
+  }
+
+  function leasedVms(): readonly LeasedVm[] {
+    return [...vms].flatMap(([uid, { desired, isForeign }]) => {
+      const volumes = rights.quorumVolumesOf(uid)
+      const timeoutMs = selfFenceAfterMs(specOf(desired)?.failover?.afterMs)
+      return isForeign || volumes.length === 0 ? [] : { uid, volumes, timeoutMs }
+    })
+  }
+
+  /** After a stall, a session that died meanwhile looks open until its keepalive fails. */
+  function isConnected(now: number): boolean {
+    if (lease && now - lease.writtenAt > STALL_MS) stalledAt = now
+    return (cluster?.isHeard() ?? true) && now - stalledAt > SESSION_DETECTION_MS
+  }
+
+  function renew(): void {
+    if (isStopped) return
+    timer?.cancel()
+    timer = clock.after(WATCHDOG_TICK_MS, renew)
+
+    const now = host.now()
+    const before = lease
+    const connectedAt = isConnected(now) ? now : before?.connectedAt
+    lease = { writtenAt: now, connectedAt, vms: leasedVms() }
+    if (isPublished && before?.vms.length === 0 && lease.vms.length === 0) return
+
+    try {
+      host.publish(lease)
+      isPublished = true
+    } catch (err) {
+      if (isPublished || !before) log.warn({ err }, 'cannot write the lease of the VM watchdog')
+      isPublished = false
+    }
+  }
+
+  return {
+    renew,
+    isFenced: watchdog.isFenced,
+    stop() {
+      isStopped = true
+      timer?.cancel()
+      watchdog.stop()
+    },
+  }
+}

@@ -1,0 +1,66 @@
+/** The watchdog's access to a real node: its clock, the lease file and the QEMU processes. */
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import type { Lease } from './watchdog.ts'
+
+/** The lease's name in the runtime directory of the VMs, which a reboot empties. */
+export const LEASE_FILE = 'watchdog.json'
+
+/** What self-fencing needs from a node. */
+export interface FencingHost {
+  /** Monotonic milliseconds, the same for all processes of the node. */
+  now(): number
+  /** Hands the lease to the watchdog service. Throws if it cannot. */
+  publish(lease: Lease): void
+  /** Kills the guests, and returns the UIDs of those that had a process. */
+  kill(uids: readonly string[]): Promise<readonly string[]>
+}
+
+/** The implementation for a real node. */
+export function createFencingHost(leasePath: string, sysroot: string): FencingHost {
+  return {
+    now: () => Number(process.hrtime.bigint() / 1_000_000n),
+    // Synchronous, because I/O on suspended volumes can occupy the whole thread pool.
+    publish(lease) {
+      if (lease.vms.length === 0 && !existsSync(leasePath)) return
+
+      mkdirSync(dirname(leasePath), { recursive: true, mode: 0o700 })
+      writeFileSync(`${leasePath}.new`, JSON.stringify(lease), { mode: 0o600 })
+      renameSync(`${leasePath}.new`, leasePath)
+    },
+    kill: (uids) => killGuests(uids, join(sysroot, 'proc')),
+  }
+}
+
+/** Undefined if the file is missing or unreadable. */
+export function readLeaseFile(path: string): Lease | undefined {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8'))
+  } catch {
+    return undefined
+  }
+}
+
+/** Signals QEMU directly, because suspended disks can block every libvirt call about the VM. */
+async function killGuests(uids: readonly string[], proc: string): Promise<readonly string[]> {
+  const pids = (await readdir(proc)).filter((name) => /^\d+$/.test(name))
+
+  async function killIfListed(pid: string): Promise<readonly string[]> {
+    // Unlike its name, the command line of a process that hangs in I/O can block its reader.
+    if (!/^(qemu|kvm)/.test(readFileSync(join(proc, pid, 'comm'), 'utf8'))) return []
+
+    const commandLine = await readFile(join(proc, pid, 'cmdline'), 'utf8')
+    const matches = uids.filter((uid) => commandLine.includes(`\0guest=${uid},`))
+    if (matches.length > 0) process.kill(Number(pid), 'SIGKILL')
+    return matches
+  }
+
+  const killed = await Promise.all(pids.map((pid) => killIfListed(pid).catch(ignoreExited)))
+  return killed.flat()
+}
+
+function ignoreExited(error: NodeJS.ErrnoException): readonly string[] {
+  if (error.code === 'ENOENT' || error.code === 'ESRCH') return []
+  throw error
+}

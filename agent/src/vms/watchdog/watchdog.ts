@@ -1,0 +1,154 @@
+/**
+ * The rule of self-fencing: a VM is killed when, for its whole timeout, its node has had neither a
+ * coordinator nor quorum on all of the VM's volumes. Either one rules out a failover without this
+ * node's cooperation, so neither a control plane outage nor a dead agent stops a VM.
+ */
+import { WATCHDOG_TICK_MS } from '@keelson/shared/node-items'
+import type { Timer } from '@keelson/shared/runtime'
+import type { Environment } from '../../reconcile/index.ts'
+
+/** A VM that can fail over on loss of quorum. */
+export interface LeasedVm {
+  readonly uid: string
+  /** The DRBD resources of its volumes that need quorum. */
+  readonly volumes: readonly string[]
+  readonly timeoutMs: number
+}
+
+/** What the agent tells the watchdog. Times are on the node's monotonic clock. */
+export interface Lease {
+  readonly writtenAt: number
+  /** When the agent was last connected to a coordinator; absent if not since it started. */
+  readonly connectedAt?: number | undefined
+  readonly vms: readonly LeasedVm[]
+}
+
+/** What the watchdog needs. */
+export interface WatchdogOptions extends Pick<Environment, 'clock' | 'log'> {
+  /** The node's monotonic clock, in milliseconds. */
+  readonly now: () => number
+  readonly readLease: () => Lease | undefined
+  /** May fail or hang, which counts as a loss of quorum. */
+  readonly volumesWithoutQuorum: () => Promise<ReadonlySet<string>>
+  /** Kills the guests, and returns the UIDs of those that had a process. */
+  readonly kill: (uids: readonly string[]) => Promise<readonly string[]>
+}
+
+/** A running watchdog. */
+export interface Watchdog {
+  /** Whether the VM's time has run out, and nothing has renewed it since. */
+  isFenced(uid: string): boolean
+  stop(): void
+}
+
+interface Countdown {
+  vm: LeasedVm
+  /** When the node last had quorum or a coordinator. */
+  safeAt: number
+  state: 'Counting' | 'Killing' | 'Dead'
+}
+
+/** A lease of this age has missed a renewal. Until then, the kernel is not queried. */
+const STALE_MS = 2 * WATCHDOG_TICK_MS
+
+/** Starts the watchdog. */
+export function startWatchdog(options: WatchdogOptions): Watchdog {
+  const { clock, kill, log, now, readLease, volumesWithoutQuorum } = options
+  const startedAt = now()
+  let countdowns = new Map<string, Countdown>()
+  let query: Promise<void> | undefined
+  let hasAnswer = false
+  let isStopped = false
+  let timer: Timer = clock.after(0, run)
+
+  function follow({ connectedAt, vms, writtenAt }: Lease): void {
+    const known = countdowns
+    countdowns = new Map()
+
+    for (const vm of vms) {
+      // A restarted agent does not reset the countdown. A restarted watchdog counts from the
+      // agent's last sign of life.
+      const countdown = known.get(vm.uid) ?? { vm, safeAt: writtenAt, state: 'Counting' }
+      countdown.vm = vm
+      if (connectedAt !== undefined) renew(countdown, connectedAt)
+      countdowns.set(vm.uid, countdown)
+    }
+  }
+
+  async function renewByQuorum(): Promise<void> {
+    // A slow answer proves nothing about the time after the question.
+    const askedAt = now()
+    const lost = await volumesWithoutQuorum()
+    hasAnswer = true
+
+    for (const countdown of countdowns.values()) {
+      if (!countdown.vm.volumes.some((volume) => lost.has(volume))) renew(countdown, askedAt)
+    }
+  }
+
+  /** Waits one tick at most, so that a hung query cannot delay a kill. */
+  async function checkQuorum(): Promise<void> {
+    query ??= renewByQuorum()
+      .catch((err) => log.warn({ err }, 'the watchdog cannot read DRBD quorum'))
+      .finally(() => {
+        query = undefined
+      })
+
+    const timeout = Promise.withResolvers<void>()
+    const limit = clock.after(WATCHDOG_TICK_MS, timeout.resolve)
+    await Promise.race([query, timeout.promise])
+    limit.cancel()
+  }
+
+  function isDue({ safeAt, state, vm }: Countdown): boolean {
+    // An old lease alone is no reason to kill: the agent may have died long ago on a healthy node.
+    const since = hasAnswer ? safeAt : Math.max(safeAt, startedAt)
+    return state !== 'Dead' && now() - since >= vm.timeoutMs
+  }
+
+  /** Repeats on every tick until the process is gone. */
+  async function fence(due: readonly Countdown[]): Promise<void> {
+    const found = await kill(due.map(({ vm }) => vm.uid))
+
+    for (const countdown of due) {
+      const { uid } = countdown.vm
+      if (found.includes(uid) && countdown.state === 'Counting') {
+        log.warn({ item: uid }, 'VM killed: this node has neither quorum nor a coordinator')
+      }
+      countdown.state = found.includes(uid) ? 'Killing' : 'Dead'
+    }
+  }
+
+  async function tick(): Promise<void> {
+    // An unreadable lease changes nothing: the last one keeps running out.
+    const lease = readLease()
+    if (lease) follow(lease)
+
+    const isConnected = lease?.connectedAt !== undefined && now() - lease.connectedAt < STALE_MS
+    if (isConnected || countdowns.size === 0) return
+
+    await checkQuorum()
+
+    const due = [...countdowns.values()].filter(isDue)
+    if (due.length > 0 && !isStopped) await fence(due)
+  }
+
+  async function run(): Promise<void> {
+    await tick().catch((err) => log.warn({ err }, 'the watchdog failed to kill a VM'))
+    if (!isStopped) timer = clock.after(WATCHDOG_TICK_MS, run)
+  }
+
+  return {
+    isFenced: (uid) => (countdowns.get(uid)?.state ?? 'Counting') !== 'Counting',
+    stop() {
+      isStopped = true
+      timer.cancel()
+    },
+  }
+}
+
+function renew(countdown: Countdown, at: number): void {
+  if (at <= countdown.safeAt) return
+  countdown.safeAt = at
+  countdown.state = 'Counting'
+}

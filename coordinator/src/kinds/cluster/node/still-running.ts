@@ -1,0 +1,21 @@
+/** Refuses to treat a node as off while a DRBD peer proves that only its agent is down. */
+import type { StateView } from '../../../state/index.ts'
+import { refuseOccupied } from '../../common/refuse.ts'
+import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
+
+/** Its session and its last DRBD connection take this long to time out. */
+export const JUST_NOW = 'if it was switched off just now, try again in 15 s'
+
+/** FAILED_PRECONDITION if a peer replicates with the node, whose guests may then still write. */
+export function refuseStillReplicating(state: StateView, node: string): void {
+  for (const volume of [...state.nodeIndex.volumesOn(node)].sort()) {
+    const peer = connectedPeerOf(state, state.volumes.get(volume)!, node)
+    if (peer === undefined) continue
+
+    refuseOccupied(
+      `node "${node}" is not off: its agent is unreachable, but ${peer} still replicates ` +
+        `volume "${volume}" with it`,
+      JUST_NOW,
+    )
+  }
+}

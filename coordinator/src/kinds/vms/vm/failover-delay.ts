@@ -1,0 +1,100 @@
+/**
+ * Derives how long a VM must be without quorum before it fails over. The delay has to outlast the
+ * self-fencing timeout that its node really uses, which can differ from the current setting.
+ */
+import type { VirtualMachine } from '@keelson/shared/model'
+import {
+  DEFAULT_FAILOVER_AFTER_MS,
+  type ItemSpec,
+  QUORUM_PING_SECONDS,
+  SESSION_DETECTION_MS,
+  selfFenceAfterMs,
+  WATCHDOG_SERVICE_CAPABILITY,
+  WATCHDOG_TICK_MS,
+} from '@keelson/shared/node-items'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { type Assignment, assignmentRecordId } from '../../common/assignment.ts'
+import { LIBVIRT } from './libvirt.ts'
+
+/** The minimum where only the agent self-fences: twice the fixed timeout of 0.4.0 and KubeVirt. */
+const AGENT_ONLY_DELAY_MS = 60_000
+/** DRBD's default `ping-timeout`, in tenths of a second. */
+const DEFAULT_PING_TIMEOUT = 5
+
+/** The value of the setting `vm.failover-after`. */
+export function failoverAfterMs(state: StateView): number {
+  return state.cluster.get('info')?.failover?.afterMs ?? DEFAULT_FAILOVER_AFTER_MS
+}
+
+/** Changes the setting. A longer delay applies at once, and a shorter one once acknowledged. */
+export function setFailoverAfter(draft: Draft, afterMs: number): void {
+  const info = draft.get('cluster', 'info')!
+  const { longestMs = DEFAULT_FAILOVER_AFTER_MS, revision = 0 } = info.failover ?? {}
+
+  const failover = {
+    afterMs,
+    // Unlike a counter, the time does not repeat after a restore of the cluster state.
+    revision: Math.max(revision + 1, draft.stamp.now),
+    longestMs: Math.max(longestMs, afterMs),
+  }
+  draft.put('cluster', 'info', { ...info, failover })
+  draft.event('Normal', 'SettingsChanged', 'cluster/info', `vm.failover-after ${afterMs / 1_000}s`)
+}
+
+/** The setting as nodes receive it with each VM. */
+export function desiredFailover(state: StateView): ItemSpec<'machine'>['failover'] {
+  const failover = state.cluster.get('info')?.failover
+  return failover && { afterMs: failover.afterMs, revision: failover.revision }
+}
+
+/** Records which revision of the setting a node enforces for a VM. */
+export function recordFailoverRevision(
+  draft: Draft,
+  assignment: Assignment,
+  failoverRevision: number | undefined,
+): void {
+  const id = assignmentRecordId(assignment.node, assignment)
+  const record = draft.get('hostItem', id)
+  if (record && failoverRevision !== undefined && failoverRevision !== record.failoverRevision) {
+    draft.put('hostItem', id, { ...record, failoverRevision })
+  }
+}
+
+/** How long the VM's node must be without quorum before the VM may start elsewhere. */
+export function failoverDelayMs(state: StateView, vm: VirtualMachine): number {
+  const settingMs = longestSettingOnNode(state, vm)
+
+  // The watchdog takes up to one tick to look, and waits up to one more for the kernel's answer.
+  const killedAfterMs = detectionMs(state, vm) + selfFenceAfterMs(settingMs) + 2 * WATCHDOG_TICK_MS
+
+  return Math.max(settingMs, killedAfterMs, hasWatchdogService(state, vm) ? 0 : AGENT_ONLY_DELAY_MS)
+}
+
+/** A node that has not acknowledged the current value may be using any earlier one. */
+function longestSettingOnNode(state: StateView, { meta, status }: VirtualMachine): number {
+  const failover = state.cluster.get('info')?.failover
+  // The timeout of other engines' VMs does not depend on the setting.
+  if (!failover || status.engine?.name !== LIBVIRT) return failoverAfterMs(state)
+
+  const id = assignmentRecordId(status.node, { kind: 'machine', name: meta.name })
+  const isAcknowledged = state.table('hostItem').get(id)?.failoverRevision === failover.revision
+  return isAcknowledged ? failover.afterMs : failover.longestMs
+}
+
+/** The node's countdown starts only when it has noticed the loss of both session and quorum. */
+function detectionMs(state: StateView, { status }: VirtualMachine): number {
+  const pingsMs = status.disks.map(({ volume }) => {
+    const storageClass = state.classes.get(state.volumes.get(volume)?.spec.storageClass ?? '')
+    const options = storageClass?.spec.replication?.options ?? {}
+    const interval = Number(options['net.ping-int']) || QUORUM_PING_SECONDS
+    const timeout = Number(options['net.ping-timeout']) || DEFAULT_PING_TIMEOUT
+    // DRBD skips a ping if data has arrived during the interval.
+    return 2 * interval * 1_000 + timeout * 100
+  })
+  return Math.max(SESSION_DETECTION_MS, ...pingsMs)
+}
+
+function hasWatchdogService(state: StateView, { status }: VirtualMachine): boolean {
+  const capabilities = state.nodes.get(status.node)?.status.capabilities ?? []
+  return status.engine?.name === LIBVIRT && capabilities.includes(WATCHDOG_SERVICE_CAPABILITY)
+}

@@ -1,0 +1,87 @@
+/**
+ * Detects VMs that cannot write because their node, although online, has lost DRBD quorum, and
+ * decides whether they can restart on a node that has it. No timer is needed for safety here: the
+ * new node waits until the old one reports that it has removed the guest.
+ */
+import type { Replica, VirtualMachine, Volume } from '@keelson/shared/model'
+import { findConflict } from '../../../operations/index.ts'
+import { sharesVolume } from '../../../placement/index.ts'
+import type { StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { runsOnAssignedNode } from './phase.ts'
+
+/** The reason of such a VM's Ready condition. */
+export const NO_QUORUM = 'NoQuorum'
+
+/** The volumes of a running or starting VM for which its online node reports no quorum. */
+export function volumesWithoutQuorum(state: StateView, vm: VirtualMachine): readonly Volume[] {
+  const { node } = vm.status
+  if (!runsOnAssignedNode(vm) || !isOnline(state, node)) return []
+
+  return volumesOf(state, vm).filter(({ status }) =>
+    status.replicas.some((replica) => replica.node === node && lacksQuorum(replica)),
+  )
+}
+
+/** Whether the VM's stored Ready condition says that it has no quorum. */
+export function showsNoQuorum({ status }: VirtualMachine): boolean {
+  return status.conditions.some(({ reason, type }) => type === 'Ready' && reason === NO_QUORUM)
+}
+
+/** Whether the VM has lost or regained quorum since its conditions were derived. */
+export function hasStaleQuorumCondition(state: StateView, name: string): boolean {
+  const vm = state.virtualMachines.get(name)
+  if (!vm) return false
+
+  const isLost = volumesWithoutQuorum(state, vm).length > 0
+  return isLost !== showsNoQuorum(vm)
+}
+
+/** Whether the VM has lost quorum on an online node, and a restart elsewhere would help. */
+export function canRestartBesideQuorum(state: StateView, vm: VirtualMachine): boolean {
+  return volumesWithoutQuorum(state, vm).length > 0 && !whyWaitsForQuorum(state, vm)
+}
+
+/** Why a VM without quorum has to stay on its node; undefined if its volumes let it leave. */
+export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string | undefined {
+  if (vm.status.engine?.name !== LIBVIRT) return 'only libvirt VMs are restarted'
+  // The detach would take the volume from the other VMs too.
+  if (sharesVolume(state, vm.meta.name)) return 'it shares a volume with other VMs'
+
+  for (const { meta, spec, status } of volumesWithoutQuorum(state, vm)) {
+    // A guest that is left alone continues without a restart when quorum returns.
+    if (!status.replicas.some((replica) => hasQuorumAndData(state, replica))) {
+      return 'no other node has quorum'
+    }
+
+    // Protocol A acknowledges writes that have not reached a peer.
+    if (state.classes.get(spec.storageClass)?.spec.replication?.protocol === 'A') {
+      return 'asynchronous replicas may lack its last writes'
+    }
+
+    if (status.migration || findConflict(state, `volume/${meta.name}`, 'detach')) {
+      return `an operation is using volume ${meta.name}`
+    }
+  }
+  return undefined
+}
+
+/** The nodes on which the VM would have no quorum either. */
+export function nodesWithoutQuorum(state: StateView, vm: VirtualMachine): readonly string[] {
+  return volumesOf(state, vm).flatMap(({ status }) =>
+    status.replicas.filter(lacksQuorum).map(({ node }) => node),
+  )
+}
+
+function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volume[] {
+  return status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+}
+
+function lacksQuorum({ replication }: Replica): boolean {
+  return replication?.quorum === false
+}
+
+function hasQuorumAndData(state: StateView, { node, replication }: Replica): boolean {
+  return isOnline(state, node) && replication?.quorum === true && replication.disk === 'UpToDate'
+}
