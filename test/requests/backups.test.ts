@@ -205,6 +205,7 @@ describe('a backup', () => {
     cluster.store.faults.set('Upload', 'Hang')
     await cluster.backUp('a')
     cluster.agents.find(({ node }) => node === reader('a'))!.disconnect()
+    for (const agent of cluster.agents) agent.losePeer(reader('a')!)
     await cluster.wait(20)
     expect(cluster.status('a')?.message).toContain('which is offline')
     await cluster.run('DeleteNode', { name: reader('a'), lost: true })

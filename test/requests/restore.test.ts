@@ -124,3 +124,102 @@ it('reserves the addresses and segments of what was created after the backup', a
   expect([nodesWithGuests(cluster), await cluster.findings()]).toEqual([['n0'], []])
   await call('CreateVirtualMachine', next)
 })
+
+it('holds the deletion of a replica that has moved back, until it is confirmed', async () => {
+  await using cluster = await startCluster()
+  const { agents, call, wait } = cluster
+  const intentsOnN0 = () => agents[0]!.desired()!.replicas.map(({ intent }) => intent)
+  const held = [{ subject: 'volume/data', node: 'n0' }]
+  await call('UpdateNode', { name: 'n3', schedulable: false })
+  await call('CreateVolume', { name: 'data', spec: { sizeBytes: 2 ** 20, replicas: 3 } })
+  await call('UpdateNode', { name: 'n3', schedulable: true })
+  await wait(2)
+
+  await cluster.submit('MoveReplica', { volume: 'data', fromNode: 'n0', toNode: 'n3' })
+  const backup = await cluster.records()
+  await wait(10)
+  await call('MoveReplica', { volume: 'data', fromNode: 'n3', toNode: 'n0' })
+  await wait(10)
+  expect(intentsOnN0()).toEqual(['Present'])
+
+  await restore(cluster, backup)
+  await cluster.connect()
+  await wait(10)
+  await cluster.failOver()
+  await call('ConfirmHeldDeletions', { subject: 'volume/data', dryRun: true })
+  await expect(
+    call('ConfirmHeldDeletions', { subject: 'volume/data', node: 'n1' }),
+  ).rejects.toThrow('no deletion')
+  expect(intentsOnN0()).toEqual([])
+  expect(await call('ListHeldDeletions', {})).toMatchObject({ deletions: held })
+  expect(await cluster.findings()).toContainEqual(
+    expect.objectContaining({ reason: 'RestoreHoldsDeletions' }),
+  )
+
+  await call('ConfirmHeldDeletions', { subject: 'volume/data' })
+  await wait(5)
+  await call('DeleteVolume', { name: 'data' })
+  await wait(2)
+  expect([cluster.state.volumes.size, await cluster.findings(), cluster.problems]).toEqual([
+    0,
+    [],
+    [],
+  ])
+})
+
+it('completes a reinstall that had ended after the backup, although the nodes report late', async () => {
+  await using cluster = await startCluster()
+  const { agents, call, wait } = cluster
+  const status = () => cluster.state.virtualMachines.get('web')!.status
+  await backUp(cluster)
+  await call('CreateImage', {
+    name: 'os',
+    spec: { url: 'https://images.invalid/os', sha256: 'a'.repeat(64) },
+  })
+  await call('ReinstallVirtualMachine', { name: 'web', image: 'os' })
+  for (
+    let second = 0;
+    !cluster.state.table('virtualMachine').get('web')!.bootChange!.halted;
+    second++
+  ) {
+    expect(second).toBeLessThan(60)
+    await wait(1)
+  }
+  const backup = await cluster.records()
+  await wait(15)
+  const { volume } = status().disks[0]!
+  expect(volume).not.toBe('web-root')
+
+  await restore(cluster, backup)
+  await cluster.clock.advance(11 * 60_000)
+  await cluster.connect(agents)
+  await wait(30)
+  expect(status()).toMatchObject({ phase: 'Running', disks: [{ volume }] })
+  expect(cluster.state.volumes.get(volume)!.status.phase).toBe('Ready')
+})
+
+it('leaves a guest the interface that it got after the backup, until it restarts', async () => {
+  await using cluster = await startCluster()
+  const agent = cluster.agents[0]!
+  const spec = () => agent.desired()!.items!.find(({ kind }) => kind === 'machine')!.spec
+  const backup = await backUp(cluster)
+  const interfaces = [
+    { name: 'eth0', network: 'lan' },
+    { name: 'second', network: 'lan' },
+  ]
+  const expectedResourceVersion = cluster.state.virtualMachines.get('web')!.meta.resourceVersion
+  await cluster.call('UpdateVirtualMachine', {
+    ...vm('web', { interfaces, disks: [DISK] }),
+    expectedResourceVersion,
+  })
+  agent.setStatus('machine', { state: 'Running', startedAt: 1 })
+
+  await restore(cluster, backup)
+  await cluster.connect()
+  await cluster.wait(5)
+  expect(spec()).toMatchObject({ keepsDevices: true })
+
+  agent.setStatus('machine', { state: 'Running', startedAt: 2 })
+  await cluster.wait(2)
+  expect(spec()).not.toMatchObject({ keepsDevices: true })
+})

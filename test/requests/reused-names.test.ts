@@ -211,6 +211,7 @@ it('a new VM and volume have no snapshots, backups, floating IP or request IDs',
 it('a new node is sent nothing of the deleted one', async () => {
   const { agents, call, state } = cluster
   agents[3]!.disconnect()
+  for (const agent of agents) agent.losePeer('n3')
   await cluster.wait(10)
   await call('DeleteNode', { name: 'n3', lost: true })
   await cluster.wait(21)

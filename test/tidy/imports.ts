@@ -67,7 +67,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
     'state',
     'store',
   ],
-  'telemetry/findings': ['kinds', 'state'],
+  'telemetry/findings': ['nodes/dispatch', 'kinds', 'state'],
   'telemetry/notifications': ['store/commit', 'kinds', 'state'],
   'telemetry/metrics': ['api', 'telemetry/findings', 'kinds', 'state', 'store'],
   'server/placement-worker': ['placement', 'state'],

@@ -36,5 +36,7 @@ function summarizeVm(spec: object): ItemPart<'machine', 'summary'> {
     name: specField('machine', spec, 'name'),
     starts: specField('machine', spec, 'starts') ?? 0,
     volumes: specField('machine', spec, 'disks')?.map(({ volume }) => volume) ?? [],
+    macAddresses: specField('machine', spec, 'interfaces')?.map((one) => one.macAddress) ?? [],
+    keepsDevices: specField('machine', spec, 'keepsDevices') ?? false,
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { DomainPowerState, ShutoffReason } from './libvirt/domain-state.ts'
+import type { DomainPowerState, ObservedVmDisk, ShutoffReason } from './libvirt/domain-state.ts'
 import { renderDomain } from './libvirt/domain-xml.ts'
 import { assignLayout } from './libvirt/layout.ts'
 import { logShowsOomKill, oomScoresByPriority } from './oom.ts'
@@ -39,6 +39,7 @@ function plan(
   notes: VmRunRecord,
   change: Partial<VmSpec> = {},
   more: Partial<VmPlanInput> = {},
+  disks: readonly ObservedVmDisk[] = [],
 ) {
   const wanted = { ...spec, ...change }
   const layout = assignLayout(wanted, [], node.machineTypes)
@@ -46,7 +47,7 @@ function plan(
   const { compute } = mark
   const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
   const devices = {
-    disks: [],
+    disks,
     cards: [],
     faults: new Map(),
     links: [],
@@ -220,4 +221,11 @@ it('records a KVM internal error as a failure before the power-off, but waits fo
   expect(plan(stopped, STARTED).step).toMatchObject({ type: 'NoteEnd', isFailure: true })
   expect(plan(stopped, ended('crashed', true)).step).toEqual({ type: 'SwitchOff' })
   expect(plan({ is: 'Paused', by: 'Disk' }, STARTED).step).toEqual({ type: 'Resume' })
+})
+
+it('unplugs no disk of a guest that a restore has found with other devices', () => {
+  const disk = { device: '/run/volumes/newer', target: 'vda', bus: 'virtio' } as ObservedVmDisk
+  const stepOf = (keepsDevices: boolean) =>
+    plan(ON, STARTED, { keepsDevices }, {}, [disk]).step?.type
+  expect([stepOf(false), stepOf(true)]).toEqual(['Unplug', undefined])
 })

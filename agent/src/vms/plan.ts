@@ -156,6 +156,10 @@ function planRun(
   if (power.is === 'Paused' && power.by === 'Disk') return planDiskFault(situation, wanted, seen)
   if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)
     return { ...running, step: { type: 'SaveFirmware' } }
+  if (wanted.keepsDevices) {
+    const message = 'its devices differ from the restored spec, which applies at the next start'
+    return { ...running, message }
+  }
   const layout = resolveDeviceLayout(wanted, situation)
   const { isForStart, waitsFor, ...disks } = planDisks(
     wanted.disks,

@@ -29,7 +29,7 @@
  *   record-forms    coordinators       the schema version, once all support a newer one
  *   readings        nodes, pools, volumes, VMs   metrics files, nothing in the store
  *   backups         backups, jobs      backups, targets, restores, jobs, expendable snapshots
- *   recovery        nodes, VMs         VMs (ends their hold after a restore)
+ *   recovery        nodes, VMs         VMs and nodes (ends their holds after a restore)
  *   schedules       schedules, sources runs of schedules, their snapshots, backups and restores
  *   cluster-backups schedules, store   the cluster state to a backup target, and the result
  */
@@ -55,7 +55,7 @@ import { cleanUpLostPools } from './lost-pools.ts'
 import { type MetricsControllerDeps, recordMetricsHistory } from './metrics.ts'
 import { createOperationController } from './operations.ts'
 import { advanceRebalances } from './rebalance.ts'
-import { releaseVms } from './recovery.ts'
+import { advanceRecovery } from './recovery.ts'
 import { createResyncController, type ResyncController } from './resyncs.ts'
 import { advanceSchedules } from './schedules.ts'
 import { createSchemaUpgradeController, type SchemaUpgradeDeps } from './schema-upgrade.ts'
@@ -227,7 +227,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     backups,
     start('schedules', 1_000, (parts) => (signal) => advanceSchedules(parts, signal)),
     start('cluster-backups', 2_000, (parts) => (signal) => backUpCluster(parts, signal)),
-    start('recovery', 2_000, (parts) => () => releaseVms(parts)),
+    start('recovery', 2_000, (parts) => () => advanceRecovery(parts), REST),
   ]
   const onNodes = createThrottle(clock, NODES_MS, () => {
     for (const loop of [carriers, standbys, hardware, volumePhase, healing, vmState]) loop.trigger()

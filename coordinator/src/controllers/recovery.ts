@@ -1,6 +1,7 @@
-/** Controller that lets VMs start again after a cluster restore. */
+/** Controller that lets VMs start and deletions proceed again after a cluster restore. */
 
 import type { Admission } from '../kinds/index.ts'
+import { expiredProtections } from '../nodes/dispatch/index.ts'
 import { awaitedNodes, heldVms } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
@@ -11,8 +12,22 @@ export interface RecoveryDeps extends IsolationDeps {
   readonly admission: Admission
 }
 
+/** One pass of the controller. */
+export async function advanceRecovery(deps: RecoveryDeps): Promise<void> {
+  const { admission, pipeline } = deps
+  await releaseVms(deps)
+
+  await Promise.all(
+    expiredProtections(pipeline.state).map((expired) =>
+      isolate(deps, `node/${expired.node}`, () =>
+        pipeline.submit(admission.plain('UnprotectData', 'controller/recovery', expired)),
+      ),
+    ),
+  )
+}
+
 /** Ends the hold on VMs once every node has reported after a restore. */
-export async function releaseVms(deps: RecoveryDeps): Promise<void> {
+async function releaseVms(deps: RecoveryDeps): Promise<void> {
   const { admission, pipeline } = deps
   if (awaitedNodes(pipeline.state.nodes).length > 0) return
   const release = (name: string) =>

@@ -4,6 +4,7 @@ import { OPERATION_KINDS, type Operation } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../state/index.ts'
 import { endOperation, recordProgress, runningOperation } from './records.ts'
 import { operationTypes } from './registry.ts'
+import { waitForReports, withHeldDeletionHint } from './restored.ts'
 import type { NodeLoss, OperationType, Reaction, Wait } from './type.ts'
 import { boundedOfflineWait, isForOfflineNode, offlineWait, recordWait } from './waits.ts'
 
@@ -45,6 +46,10 @@ export function advanceOperation(draft: Draft, operation: Operation, policy: Nod
       'Failed',
       `the ${operation.subject.split('/')[0]} was deleted`,
     )
+
+  const reports = waitForReports(draft.state, operation)
+  if (reports) return recordWait(draft, operation, reports, () => false)
+
   const current = (): Operation => draft.get('operation', operation.meta.name) ?? operation
   const next = takeStep(draft, type, operation, record)
   if (next !== record) type.put(draft, next)
@@ -55,7 +60,9 @@ export function advanceOperation(draft: Draft, operation: Operation, policy: Nod
   type.advance?.(draft, record, current())
   const stored = draft.get('operation', operation.meta.name)
   if (stored?.phase === 'Running')
-    recordWait(draft, stored, wait, () => canCancel(draft, operation))
+    recordWait(draft, stored, withHeldDeletionHint(draft.state, wait), () =>
+      canCancel(draft, operation),
+    )
 }
 
 /** Applies the first reaction that changes something. Otherwise returns the most urgent wait. */

@@ -101,7 +101,8 @@ async function checkReadable(file: string): Promise<void> {
 /** The text of a record with the marks that begin a recovery, in the schema version that it has. */
 export function asRestored(key: string, text: string): string {
   const [kind = ''] = key.split('/')
-  const isRecovered = kind === 'node' || kind === 'virtualMachine' || kind === 'schedule'
+  const isRecovered =
+    kind === 'node' || kind === 'virtualMachine' || kind === 'schedule' || kind === 'operation'
   if (!isRecovered && !kind.startsWith('dataBackup')) return text
   const stored = JSON.parse(text)
   const r = isRecovered ? markRestored(kind, stored.r) : markInterrupted(kind, stored.r)

@@ -11,7 +11,6 @@ import type {
   HardwareSection,
   JoinToken,
   NodeTrust,
-  Operation,
   PlacementPolicy,
   PolicyScope,
   PoolEncryption,
@@ -24,7 +23,7 @@ import type {
   UserToken,
   Volume,
 } from '@keelson/shared/model'
-import type { NodeRecord, VmRecord } from './recovery.ts'
+import type { NodeRecord, OperationRecord, VmRecord } from './recovery.ts'
 
 /** The cluster's own record. */
 export interface ClusterInfo {
@@ -171,7 +170,7 @@ export interface RecordTypes {
   readonly policy: PolicyHistory
   readonly rebalance: RebalanceRecord
   readonly settings: ReplicationSettings
-  readonly operation: Operation
+  readonly operation: OperationRecord
   readonly event: Event
   readonly securityAudit: AuditEntry
   readonly securityAuditExpiry: AuditExpiry

@@ -3,7 +3,7 @@
  * report, VMs that may not start, and unknown guests. They are not in the API.
  */
 
-import type { HostReservation, Node, VirtualMachine } from '@keelson/shared/model'
+import type { HostReservation, Node, Operation, VirtualMachine } from '@keelson/shared/model'
 import type { VmBinding, VmLayout } from '@keelson/shared/node-items'
 import type { BootChange } from './boot-change.ts'
 import type { DiskImport } from './disk-import.ts'
@@ -21,11 +21,19 @@ export interface UnmanagedVm {
 
 /** A node as it is stored. */
 export interface NodeRecord extends Node {
-  /** It has not reported its VMs since the restore. */
+  /** It has not reported its VMs and data since the restore. */
   readonly awaitsReport?: true
+  /** IDs of the data that it had at the restore. It is not told to destroy these. Never empty. */
+  readonly protectedData?: readonly string[]
   readonly unmanagedVms?: readonly UnmanagedVm[]
   /** Segments of networks that were created after the backup, and still exist on the node. */
   readonly unmanagedSegments?: readonly number[]
+}
+
+/** An operation as it is stored. */
+export interface OperationRecord extends Operation {
+  /** It was running in a restored cluster state, so it may have ended long ago. */
+  readonly isRestored?: true
 }
 
 /** The CPU of the guest that started at `startedAt`. */
@@ -66,6 +74,8 @@ export interface VmRecord extends VirtualMachine {
    * Missing: in addition, its own node no longer has it.
    */
   readonly recovery?: 'Unconfirmed' | 'Missing'
+  /** Set while a guest runs that a restore found with other disks or interfaces than its spec. */
+  readonly foundGuest?: { readonly startedAt?: number }
   /** The fields of the spec that got a default when the VM was created. */
   readonly defaulted?: readonly string[]
   /** The grace period of a requested stop or restart, and the run of the guest that it ends. */
@@ -96,13 +106,28 @@ export interface VmRecord extends VirtualMachine {
   readonly diskImport?: DiskImport
 }
 
-/** Nodes that may run VMs which the records do not show. */
-export const awaitedNodes = createSelection(
+/** Nodes that may be running, and have not reported since the restore. */
+export const unreportedNodes = createSelection(
   ({ awaitsReport, status }: NodeRecord) => awaitsReport === true && !status.confirmedOff,
 )
 
-const awaitedByPhase = createTally(({ awaitsReport, status }: NodeRecord) =>
-  awaitsReport ? status.phase : '',
+/** Nodes that may run VMs which the records do not show. */
+export function awaitedNodes(nodes: ReadonlyTable<NodeRecord>): readonly NodeRecord[] {
+  return unreportedNodes(nodes).filter(mayRunVms)
+}
+
+/** Agents that support VMs have "machine-move" even while libvirt does not answer. */
+function mayRunVms({ status }: Node): boolean {
+  return status.capabilities.some((one) => one === 'machine' || one === 'machine-move')
+}
+
+/** Nodes on which deletions need confirmation. */
+export const nodesWithProtectedData = createSelection(
+  ({ protectedData }: NodeRecord) => protectedData !== undefined,
+)
+
+const awaitedByPhase = createTally((node: NodeRecord) =>
+  node.awaitsReport && mayRunVms(node) ? node.status.phase : '',
 )
 
 /** Whether a node that counts as online has yet to report. */

@@ -49,6 +49,7 @@ export const COPY_RULES = {
     rollbacks: DROP,
     defaulted: RENEW,
     stopGrace: DROP,
+    foundGuest: DROP,
     bootChange: DROP,
   },
   Volume: { meta: KEEP, spec: KEEP, status: RENEW },

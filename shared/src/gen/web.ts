@@ -657,6 +657,16 @@ export const startCluster: Method<{ readonly withoutNodes?: readonly string[]; r
   answer: () => StartClusterResponseShape,
 }
 
+export const listHeldDeletions: Method<object, ListHeldDeletionsResponse> = {
+  path: '/keelson.v1.ClusterService/ListHeldDeletions',
+  answer: () => ListHeldDeletionsResponseShape,
+}
+
+export const confirmHeldDeletions: Method<{ readonly subject?: string; readonly node?: string; readonly dryRun?: boolean }, ConfirmHeldDeletionsResponse> = {
+  path: '/keelson.v1.ClusterService/ConfirmHeldDeletions',
+  answer: () => ConfirmHeldDeletionsResponseShape,
+}
+
 export const verifyCluster: Method<object, VerifyClusterResponse> = {
   path: '/keelson.v1.ClusterService/VerifyCluster',
   answer: () => VerifyClusterResponseShape,
@@ -2011,6 +2021,14 @@ export interface ShutDownClusterResponse {
 
 export interface StartClusterResponse {
   readonly vms: readonly string[]
+}
+
+export interface ListHeldDeletionsResponse {
+  readonly deletions: readonly model.HeldDeletion[]
+}
+
+export interface ConfirmHeldDeletionsResponse {
+  readonly deletions: readonly model.HeldDeletion[]
 }
 
 export interface VerifyClusterResponse {
@@ -4936,6 +4954,20 @@ const ShutDownClusterResponseShape: Shape = {
 
 const StartClusterResponseShape: Shape = {
   vms: [''],
+}
+
+const ListHeldDeletionsResponseShape: Shape = {
+  deletions: [() => HeldDeletionShape],
+}
+
+const HeldDeletionShape: Shape = {
+  subject: '',
+  node: '',
+  action: '',
+}
+
+const ConfirmHeldDeletionsResponseShape: Shape = {
+  deletions: [() => HeldDeletionShape],
 }
 
 const VerifyClusterResponseShape: Shape = {

@@ -97,6 +97,8 @@ const spec = v.object({
   generationId: v.optional(text('UUID', /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)),
   layout: v.optional(layout),
   move: v.optional(migrationOrder),
+  /** A running guest keeps its disks and interfaces, which are newer than this restored spec. */
+  keepsDevices: v.optional(v.boolean()),
   /** The setting `vm.failover-after`; absent if it was never changed. */
   failover: v.optional(v.object({ afterMs: integer(1_000), revision: integer(0) })),
 })
@@ -155,6 +157,8 @@ const summary = v.object({
   name: v.optional(v.string()),
   starts: v.optional(integer(0)),
   volumes: v.optional(v.array(v.string())),
+  macAddresses: v.optional(v.array(v.string())),
+  keepsDevices: v.optional(v.boolean()),
 })
 
 /** The item "machine". */

@@ -6,6 +6,7 @@ import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
 import { ca } from './ca/index.ts'
 import { coordinator } from './coordinator.ts'
+import { deletions } from './deletions.ts'
 import { joinToken } from './join-token/index.ts'
 import { recover, shutdown, start, upgrade } from './lifecycle/index.ts'
 import { oidc } from './oidc.ts'
@@ -34,6 +35,7 @@ export const cluster: VerbGroup = {
     recover,
     backup,
     restore,
+    deletions,
     settings,
     replication,
     transitEncryption,

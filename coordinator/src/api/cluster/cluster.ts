@@ -24,6 +24,7 @@ import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
 import { forgetCoordinatorHandlers } from './coordinators.ts'
+import { heldDeletionHandlers } from './held-deletions.ts'
 import { createReportedFindings } from './reported-findings.ts'
 import { shutdownHandlers } from './shutdown.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
@@ -119,6 +120,7 @@ export function clusterHandlers(
     },
 
     ...forgetCoordinatorHandlers(current),
+    ...heldDeletionHandlers(current),
     ...shutdownHandlers(current),
     ...backupHandlers(current, clock, options.uploads),
     ...certificateHandlers(options),

@@ -115,6 +115,8 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   ForgetCoordinator: 'closed',
   ShutDownCluster: 'closed',
   StartCluster: 'closed',
+  ListHeldDeletions: 'closed',
+  ConfirmHeldDeletions: 'closed',
   ReportViolations: 'closed',
   BackupCluster: 'closed',
   GetCaBundle: 'open',

@@ -27,9 +27,15 @@ import {
   tasksOf,
   transfersOn,
 } from '../../kinds/index.ts'
-import { firstReplica, poolId, type StateView } from '../../state/index.ts'
+import { firstReplica, nodesWithProtectedData, poolId, type StateView } from '../../state/index.ts'
 import { desiredIoSuspensions } from './desired-io-suspensions.ts'
 import { desiredReplication } from './desired-replication.ts'
+import {
+  type HeldDeletion,
+  isReplicaHeld,
+  type OnHeld,
+  withoutHeldDeletions,
+} from './held-deletions.ts'
 
 /** Pure; reads only what is placed on the node. */
 export function deriveDesiredState(state: StateView, node: string): DesiredState {
@@ -54,6 +60,7 @@ export function desiredWithoutReplicas(
   state: StateView,
   node: string,
   onFault?: OnFault,
+  onHeld?: OnHeld,
 ): DesiredState {
   const cluster = state.cluster.get('info')
   assert(cluster, 'the cluster has an id before any host')
@@ -61,7 +68,7 @@ export function desiredWithoutReplicas(
   const diskTasks = desiredDiskTasks(state, node)
   const transfers = transfersOn(state, node)
   const items = desiredItems(state, node, onFault)
-  return {
+  const desired: DesiredState = {
     clusterId: cluster.clusterId,
     node,
     generation: state.generations.get(node)?.generation ?? 0,
@@ -73,6 +80,22 @@ export function desiredWithoutReplicas(
     ...(items.length > 0 && { items }),
     ...(transfers.length > 0 && { transfers }),
   }
+  return withoutHeldDeletions(state, desired, onHeld)
+}
+
+/** The orders that are left out of the desired states since a restore of the cluster state. */
+export function heldDeletions(state: StateView): readonly HeldDeletion[] {
+  const held: HeldDeletion[] = []
+  const onHeld: OnHeld = (deletion) => held.push(deletion)
+
+  for (const { meta } of nodesWithProtectedData(state.nodes)) {
+    for (const name of inNodeOrder(state.nodeIndex.volumesOn(meta.name))) {
+      desiredReplicaOn(state, state.volumes.get(name)!, meta.name, onHeld)
+    }
+    // The node's session reports the items that cannot be built.
+    desiredWithoutReplicas(state, meta.name, () => undefined, onHeld)
+  }
+  return held
 }
 
 /**
@@ -109,10 +132,12 @@ export function desiredReplicaOn(
   state: StateView,
   volume: Volume,
   node: string,
+  onHeld?: OnHeld,
 ): DesiredReplica | undefined {
   const replica = volume.status.replicas.find((candidate) => candidate.node === node)
   if (!replica || waitsForSource(state, volume, replica)) return undefined
-  return desiredReplica(state, volume, replica)
+  const desired = desiredReplica(state, volume, replica)
+  return isReplicaHeld(state, node, desired, onHeld) ? undefined : desired
 }
 
 /**

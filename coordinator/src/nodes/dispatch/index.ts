@@ -1,5 +1,6 @@
 /** Agent sessions: receives reports and sends desired states. */
 export { type Console, createConsoles } from './consoles.ts'
-export { deriveDesiredState } from './desired-state.ts'
+export { deriveDesiredState, heldDeletions } from './desired-state.ts'
 export * from './dispatcher.ts'
+export { expiredProtections } from './protection-expiry.ts'
 export type { AgentLink } from './session.ts'

@@ -3,7 +3,7 @@
  * Also detects a rolled-back store. See `kinds/cluster/recovery`.
  */
 import type { Hello, ObservedState } from '@keelson/shared/model'
-import { findOnNode } from '../../kinds/cluster/recovery/index.ts'
+import { findData, findOnNode } from '../../kinds/cluster/recovery/index.ts'
 import type { Admission } from '../../kinds/index.ts'
 import { isReportImminent, type StateView } from '../../state/index.ts'
 import type { Pipeline } from '../../store/commit/index.ts'
@@ -46,7 +46,7 @@ export function detectRollback(
   const isMember = state.nodes.has(node) && clusterId === state.cluster.get('info')?.clusterId
   if (!isAhead || !isMember || awaitsReport(state, node)) return []
   const isUnheard = (name: string) => name === node || !sessions.has(name)
-  const mark = (kind: 'node' | 'virtualMachine' | 'schedule', name: string) =>
+  const mark = (kind: 'node' | 'virtualMachine' | 'schedule' | 'operation', name: string) =>
     submit(admission.plain('BeginRecovery', `node/${node}`, { kind, name }))
   const vms = [...state.virtualMachines.values()].filter(({ status }) => isUnheard(status.node))
   const others = state.nodes.sortedIds().filter((name) => name !== node && isUnheard(name))
@@ -58,6 +58,7 @@ export function detectRollback(
       .table('schedule')
       .sortedIds()
       .map((name) => mark('schedule', name)),
+    ...state.runningOperations().map(({ meta }) => mark('operation', meta.name)),
     mark('node', node),
   ]
 }
@@ -78,7 +79,8 @@ export async function recoverNode(
         submit(admission.plain('RecoverNetworkItem', actor, { ...item, node })),
       ),
     ])
-    await submit(admission.plain('EndNodeRecovery', actor, { node, segments }))
+    const data = findData(state, node, observed)
+    await submit(admission.plain('EndNodeRecovery', actor, { node, data, segments }))
   } catch (error) {
     // The node stays awaited, so that none of its VMs is started elsewhere.
     faults.reports.set(node, syncFault(actor, 'its VMs were not recorded after the restore', error))

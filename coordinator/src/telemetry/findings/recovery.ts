@@ -1,12 +1,18 @@
 /**
  * Reports what an administrator must resolve after the cluster state is restored from a backup:
- * nodes yet to report, and unknown guests.
+ * nodes yet to report, held deletions and unknown guests.
  */
+import { heldDeletions } from '../../nodes/dispatch/index.ts'
 import { awaitedNodes, nodesWithUnmanaged, type StateView } from '../../state/index.ts'
 import { type FindingGroup, listSubjects } from './finding-group.ts'
 
-/** Nodes that have not reported, and guests without a record. */
-export function recoveryFindings({ nodes }: StateView): readonly FindingGroup[] {
+/** Nodes that have not reported, held deletions, and guests without a record. */
+export function recoveryFindings(state: StateView): readonly FindingGroup[] {
+  const { nodes } = state
+  const held = [...Map.groupBy(heldDeletions(state), ({ node }) => node)].map(([node, all]) => ({
+    subject: `node/${node}`,
+    message: `deletions that need confirmation on ${node}: ${all.length}`,
+  }))
   const awaited = awaitedNodes(nodes).map(({ meta }) => ({ subject: `node/${meta.name}` }))
   const unmanaged = nodesWithUnmanaged(nodes).flatMap(({ meta, unmanagedVms = [] }) =>
     unmanagedVms.map(({ name, uid }) => ({
@@ -25,6 +31,15 @@ export function recoveryFindings({ nodes }: StateView): readonly FindingGroup[] 
       effect: () => 'VM starts and new IP addresses wait for the report, or for "node confirm-off"',
       command: 'keelson node show {}',
       cases: awaited,
+    },
+    {
+      reason: 'RestoreHoldsDeletions',
+      urgency: 'Soon',
+      one: 'Deletions on node {} are held since the restore',
+      many: 'Deletions on {} nodes are held since the restore',
+      effect: () => 'The data may be newer than the backup, and is kept until you confirm',
+      command: 'keelson cluster deletions list',
+      cases: held,
     },
     {
       reason: 'VmUnmanaged',

@@ -87,6 +87,7 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
     // Each leader hands out other UIDs.
     stamp: (subject, actor) => stamps.stamp(`${now} ${subject}`, actor),
     decide(command) {
+      if (command.type === 'LoseNode') reportLostPeer(world, command.node)
       const decision = decide(state, command)
       if (decision.writes.length === 0 || command.dryRun) return decision
       const strayed = createTransitionCheck(state, command)
@@ -102,6 +103,32 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
       world.decide(stampedCommand(world, type, subject, fields)).outcome,
   }
   return world
+}
+
+/** An offline node is powered off in this model. Its peers notice before anyone deletes it. */
+function reportLostPeer({ run, state }: World, lost: string): void {
+  for (const name of [...state.nodeIndex.volumesOn(lost)]) {
+    for (const { node, replication } of state.volumes.get(name)!.status.replicas) {
+      const link = replication?.peers.find((peer) => peer.node === lost)
+      if (!replication || link?.connection !== 'Connected' || !isOnline(state, node)) continue
+
+      const down = { ...link, connection: 'Connecting', replication: 'Off' }
+      const peers = replication.peers.map((peer) => (peer === link ? down : peer))
+      const { appliedGeneration, observedAt, replicas: all } = nextReport(state, node)
+      const replicas = all
+        .filter(({ volumeUid }) => state.nodeIndex.volumeByUid(volumeUid) === name)
+        .map((replica) => ({ ...replica, replication: { ...replication, peers } }))
+      const observed = {
+        appliedGeneration,
+        observedAt,
+        full: false,
+        replicas,
+        pools: [],
+        snapshots: [],
+      }
+      run('RecordObserved', node, { node, observed })
+    }
+  }
 }
 
 /** Starts a new leader on a store. */

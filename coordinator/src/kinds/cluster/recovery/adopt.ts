@@ -30,11 +30,14 @@ export function moveRecord(
     for (const replica of volume.status.replicas) draft.touchNode(replica.node)
   }
   const end = before.status.targetNode === node ? 'Succeeded' : 'Failed'
-  const { spec, status } = endMigration(draft, before, end, `found on ${node}`)
+  const ended = endMigration(draft, before, end, `found on ${node}`)
+  const { spec, status } = ended
+  // A reinstall or rescue has halted it for the switch of its disks, and starts it again itself.
+  const wasStarted = spec.runPolicy === 'Halted' && !before.bootChange?.halted
   const phase = found.claim === 'Running' ? 'Running' : 'Starting'
   const vm: VmRecord = {
-    ...before,
-    spec: spec.runPolicy === 'Halted' ? { ...spec, runPolicy: 'Always' } : spec,
+    ...ended,
+    spec: wasStarted ? { ...spec, runPolicy: 'Always' } : spec,
     status: { ...status, engine: { name: LIBVIRT, phase, node, message: '', addresses: [] } },
   }
   recordOnNode(draft, { kind: 'machine', name, node, uid, isLeaving: false })

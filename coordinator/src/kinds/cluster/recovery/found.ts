@@ -4,6 +4,7 @@ import type { DesiredItem, DesiredReplica, ObjectMeta, ObservedState } from '@ke
 import { specField, type VmState, validFields } from '@keelson/shared/node-items'
 import type { ReadonlyTable, StateView } from '../../../state/index.ts'
 import { type AssignedResource, assignmentRecordId } from '../../common/assignment.ts'
+import { hasOtherDevices } from './found-guest.ts'
 
 /** An interface of a VM, in a network that the restored records have. */
 export interface FoundPort {
@@ -20,6 +21,8 @@ export interface FoundVm {
   /** Assigned: the node is to run it, which may be outdated. InTransit: it migrates or stops. */
   readonly claim: 'Running' | 'Assigned' | 'InTransit'
   readonly starts: number
+  /** Its disks or interfaces differ from those of its record. */
+  readonly hasOtherDevices?: boolean
   readonly ports: readonly FoundPort[]
   /** The node's diskless replicas of the VM's volumes. */
   readonly clients: readonly DesiredReplica[]
@@ -61,8 +64,10 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
       'status',
       reported.find((item) => item.uid === uid)?.status,
     )
+    const record = state.virtualMachines.get(names.get(uid) ?? '')
     return {
       uid,
+      hasOtherDevices: record !== undefined && hasOtherDevices(state, record, node, spec),
       name: names.get(uid) ?? spec.name ?? '',
       claim: (status.state && CLAIMS[status.state]) ?? 'Assigned',
       starts: spec.starts ?? 0,

@@ -1,30 +1,42 @@
 /**
  * Recovery after a restore from a backup, when VMs may have moved. Every node and VM is marked; a
  * node reports what it has before it gets a desired state; a VM is recorded where it is found, and
- * is not started while it could be on a node that has not reported.
+ * is not started while it could be on a node that has not reported. The data that a node has is
+ * protected from the deletions of the restored state.
  */
 import type { AssignedResource } from '../../common/assignment.ts'
 import { defineKind } from '../../kind.ts'
 import type { FoundVm } from './found.ts'
 import { decideBeginRecovery, decideEndNodeRecovery, decideRecoverNetworkItem } from './nodes.ts'
+import { decideUnprotectData } from './protected-data.ts'
 import { decideDeleteUnmanagedVm } from './unmanaged.ts'
 import { decideMarkVmMissing, decideRecoverVm, decideReleaseVm } from './vms.ts'
 
 export { findOnNode } from './found.ts'
 export { markRestored } from './nodes.ts'
-
 export { withRecovery } from './on-nodes.ts'
+export { findData, poolWipeId } from './protected-data.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
     readonly BeginRecovery: {
-      readonly kind: 'node' | 'virtualMachine' | 'schedule'
+      readonly kind: 'node' | 'virtualMachine' | 'schedule' | 'operation'
       readonly name: string
     }
     readonly RecoverVm: { readonly node: string; readonly found: FoundVm }
     readonly MarkVmMissing: { readonly node: string; readonly name: string }
     readonly RecoverNetworkItem: AssignedResource & { readonly node: string; readonly uid: string }
-    readonly EndNodeRecovery: { readonly node: string; readonly segments: readonly number[] }
+    readonly EndNodeRecovery: {
+      readonly node: string
+      readonly segments: readonly number[]
+      readonly data: readonly string[]
+    }
+    readonly UnprotectData: {
+      readonly node: string
+      readonly ids: readonly string[]
+      /** The subject whose deletion an administrator has confirmed. */
+      readonly confirmed?: string
+    }
     /** Ends the hold on a VM once all nodes have reported. */
     readonly ReleaseVm: { readonly name: string }
     readonly DeleteUnmanagedVm: { readonly uid: string }
@@ -39,6 +51,7 @@ export const recovery = defineKind({
     MarkVmMissing: decideMarkVmMissing,
     RecoverNetworkItem: decideRecoverNetworkItem,
     EndNodeRecovery: decideEndNodeRecovery,
+    UnprotectData: decideUnprotectData,
     ReleaseVm: decideReleaseVm,
     DeleteUnmanagedVm: decideDeleteUnmanagedVm,
   },

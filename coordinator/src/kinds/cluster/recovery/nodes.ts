@@ -7,6 +7,7 @@ import {
   createDraft,
   type Draft,
   type NodeRecord,
+  type OperationRecord,
   type StateView,
   type VmRecord,
 } from '../../../state/index.ts'
@@ -15,19 +16,24 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { failRestoredMigrations } from '../../storage/migration/on-nodes.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
+import { withProtectedData } from './protected-data.ts'
 
 /** A record as a restore leaves it; the same object if recovery does not concern it. */
 export function markRestored(kind: CommandOf<'BeginRecovery'>['kind'], record: object): object {
   if (kind === 'schedule') return { ...record, heldBefore: 'NextRun' }
+  if (kind === 'operation') return markOperation(record as OperationRecord)
   return kind === 'node' ? markNode(record as NodeRecord) : markVm(record as VmRecord)
 }
 
 function markNode(node: NodeRecord): NodeRecord {
   // A node that was confirmed off may have come back since.
   const { confirmedOff: _, ...status } = node.status
-  // Agents that support VMs have "machine-move" even while libvirt does not answer.
-  const mayRunVms = status.capabilities.some((one) => one === 'machine' || one === 'machine-move')
-  return mayRunVms ? { ...node, status, awaitsReport: true } : node
+  // A node that has never connected has nothing to report.
+  return status.phase === 'Pending' ? node : { ...node, status, awaitsReport: true }
+}
+
+function markOperation(operation: OperationRecord): OperationRecord {
+  return operation.phase === 'Running' ? { ...operation, isRestored: true } : operation
 }
 
 function markVm(stored: VmRecord): VmRecord {
@@ -79,13 +85,14 @@ export function decideRecoverNetworkItem(
 /** Everything that the node has reported is recorded. */
 export function decideEndNodeRecovery(
   state: StateView,
-  { node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,
+  { data, node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   const { awaitsReport: _, ...node }: NodeRecord = findNode(state, name)
   failRestoredMigrations(draft, name)
   const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]
-  draft.put('node', name, { ...node, ...(segments.length > 0 && { unmanagedSegments }) })
+  const guarded = withProtectedData(node, data)
+  draft.put('node', name, { ...guarded, ...(segments.length > 0 && { unmanagedSegments }) })
   draft.touchNode(name)
   return draft.decision({ name })
 }

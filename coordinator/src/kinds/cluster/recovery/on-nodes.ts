@@ -4,6 +4,7 @@ import type { Command } from '../../common/command.ts'
 import type { TrackedOnNodes } from '../../common/on-nodes.ts'
 import type { Kind } from '../../kind.ts'
 import { onNodes as vms } from '../../vms/vm/on-nodes.ts'
+import { trackFoundGuest } from './found-guest.ts'
 import { removeUnmanaged } from './unmanaged.ts'
 import { recoverVm } from './vms.ts'
 
@@ -24,6 +25,7 @@ const onNodes: TrackedOnNodes<'machine'> = {
     const { name, node, uid } = assignment
     if (report.status.state === 'Running' && draft.get('virtualMachine', name)?.recovery)
       recoverVm(draft, node, { uid, name, claim: 'Running', starts: 0, ports: [], clients: [] })
+    trackFoundGuest(draft, name, node, report.status)
     vms.observed(draft, assignment, report)
   },
   removed(draft, assignment) {

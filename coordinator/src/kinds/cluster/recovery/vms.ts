@@ -59,6 +59,7 @@ function putFound(draft: Draft, before: VmRecord, found: FoundVm): void {
   draft.put('virtualMachine', vm.meta.name, {
     ...vm,
     status,
+    ...(found.hasOtherDevices && { foundGuest: {} }),
     ...(recovery && !isRunning && { recovery: held }),
   })
 }

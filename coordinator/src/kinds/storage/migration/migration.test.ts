@@ -143,7 +143,7 @@ describe('a storage migration', () => {
     const { operation } = cluster.run('MigrateVolume', 'v', TO_Q)
     runUntil(cluster, 'Copying')
     cluster.run('BeginRecovery', 'a', { kind: 'node', name: 'a' })
-    cluster.run('EndNodeRecovery', 'a', { node: 'a', segments: [] })
+    cluster.run('EndNodeRecovery', 'a', { node: 'a', data: [], segments: [] })
     expect(resultOf(cluster, operation)).toMatch(/^Failed: the cluster was restored/)
     expect(cluster.state.volumes.sortedIds().map((name) => placesOf(cluster, name))).toEqual([
       'a/q',

@@ -30,6 +30,7 @@ import {
   type Claim,
   copyTimeMs,
   endOperation,
+  externalStep,
   keepWaiting,
   type NodeLoss,
   type OperationType,
@@ -118,7 +119,8 @@ export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
   put: putSnapshot,
   stageOf: ({ status }) => status.moment?.stage ?? 'Taking',
   stages: {
-    Holding: { Failed: isSpoilt, Taking: allHold, Cancelled: drop },
+    // A clone that a restore finds complete releases its snapshot early.
+    Holding: { Failed: isSpoilt, Taking: allHold, Releasing: externalStep, Cancelled: drop },
     Taking: { Failed: isSpoilt, Releasing: allTaken, Succeeded: isOver, Cancelled: drop },
     Releasing: { Failed: isSpoilt, Succeeded: isOver, Cancelled: drop },
     Taken: {},

@@ -7,7 +7,12 @@ import {
   sameData,
   wasTaken,
 } from '@keelson/shared/model'
-import { recordProgress, runningOperation, takeStep } from '../../../operations/index.ts'
+import {
+  endOperation,
+  recordProgress,
+  runningOperation,
+  takeStep,
+} from '../../../operations/index.ts'
 import type { Draft } from '../../../state/index.ts'
 import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
 import { snapshotCreate, touchSuspendingNodes } from './consistency-group.ts'
@@ -26,6 +31,9 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
     draft.touchNode(node)
     if (others.length > 0)
       return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas: others } })
+    // After a restore, a clone can be found complete while its snapshot is still being taken.
+    const taking = runningOperation(draft, 'SnapshotCreate', `snapshot/${name}`)
+    if (taking) endOperation(draft, taking, 'Failed', 'the snapshot was deleted')
     draft.remove('snapshot', name)
     touchSuspendingNodes(draft, snapshot)
     draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')

@@ -21,6 +21,7 @@ import {
   type BootChange,
   createDraft,
   type Draft,
+  type OperationRecord,
   type PowerState,
   type StateView,
   type VmRecord,
@@ -38,6 +39,8 @@ type BootOperation = OperationType<VmRecord, 'Preparing' | 'Stopping'>
 
 /** How long a node may take, on top of a requested grace period. */
 const NODE_TIMEOUT_MS = 600_000
+
+const UNCHANGED = 'no disk was changed'
 
 const DESCRIPTIONS: Readonly<Record<BootChange['goal']['type'], string>> = {
   Reinstall: 'it is being reinstalled',
@@ -150,11 +153,17 @@ function isReleased(state: StateView, { bootChange, meta, status }: VmRecord): b
   return nodeUsingVolume(state, volume) === undefined
 }
 
-function failWhileStopping(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+function failWhileStopping(
+  draft: Draft,
+  vm: VmRecord,
+  operation: OperationRecord,
+): StepResult<VmRecord> {
   const { stamp, state } = draft
   const obstacle = findObstacle(state, vm)
   if (obstacle) return undo(draft, vm, obstacle)
   if (!isReleased(state, vm)) {
+    // The time since the backup says nothing about the guest.
+    if (operation.isRestored) return undefined
     const change = vm.bootChange!
     const isLate = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
     return isLate ? undo(draft, vm, "the VM's disks are still in use") : undefined
@@ -185,13 +194,28 @@ function giveUp(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> 
 }
 
 function undo(draft: Draft, vm: VmRecord, problem: string): readonly [VmRecord, string] {
-  const { goal, halted } = vm.bootChange!
+  const { halted } = vm.bootChange!
   const unchanged = withoutBootChange(vm)
   draft.put('virtualMachine', vm.meta.name, unchanged)
-  if (goal.type !== 'Unrescue' && findByIdentity(draft.state, goal.volume))
-    discardVolume(draft, goal.volume.name)
-  const message = `${problem}; no disk was changed`
+  const message = `${problem}; ${cleanUp(draft, vm)}`
   return halted ? resume(draft, vm.meta.name, halted.before, message) : [unchanged, message]
+}
+
+/** Deletes the new volume if the VM cannot have used it, and describes the outcome. */
+function cleanUp(draft: Draft, { bootChange, meta }: VmRecord): string {
+  const { goal } = bootChange!
+  if (goal.type === 'Unrescue' || !findByIdentity(draft.state, goal.volume)) return UNCHANGED
+
+  const reinstall: OperationRecord | undefined = draft.state.runningOperation(
+    'VirtualMachineReinstall',
+    `vm/${meta.name}`,
+  )
+  if (reinstall?.isRestored) {
+    return `volume ${goal.volume.name} is kept, because the VM may have used it since the backup`
+  }
+
+  discardVolume(draft, goal.volume.name)
+  return UNCHANGED
 }
 
 /** The VM stays halted if capacity or quota has run out meanwhile. */

@@ -23,7 +23,12 @@ import {
   startOperation,
   waitsOfChild,
 } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type OperationRecord,
+  type StateView,
+} from '../../../state/index.ts'
 import { enforceQuotas } from '../../cluster/tenant/quota.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
@@ -211,8 +216,11 @@ function restore(
 function abandon(
   draft: Draft,
   vm: VirtualMachine,
-  operation: Operation,
+  operation: OperationRecord,
 ): StepResult<VirtualMachine> {
+  // The request did not cover what the guest has written since the backup.
+  if (operation.isRestored) return end(draft, vm, 'the cluster state was restored while it ran')
+
   const { stamp, state } = draft
   const isLate = stamp.now - operation.meta.createdAt > STOP_TIMEOUT_MS && !isReleased(state, vm)
   const problem = isLate

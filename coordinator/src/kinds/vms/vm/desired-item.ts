@@ -85,6 +85,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
     layout: desiredLayout(state, vm),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,
+    keepsDevices: vm.foundGuest && true,
     failover: desiredFailover(state),
   }
 }

@@ -31,7 +31,12 @@ export const vmMigration: OperationType<VmRecord, 'MovingDisks' | 'Migrating' | 
   // Agents say how much of its memory has been copied.
   percentOf: ({ status }) => Number(/^(\d+) % of /.exec(status.engine?.message ?? '')?.[1] ?? 0),
   stages: {
-    MovingDisks: { Failed: failIfDiskStays, Migrating: endDiskMoves, Cancelled: cancel },
+    MovingDisks: {
+      Failed: failIfDiskStays,
+      Migrating: endDiskMoves,
+      Succeeded: externalStep,
+      Cancelled: cancel,
+    },
     Migrating: {
       Succeeded: externalStep,
       Failed: externalStep,

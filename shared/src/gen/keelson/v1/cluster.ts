@@ -572,6 +572,42 @@ export interface ForgetCoordinatorRequest {
 export interface ForgetCoordinatorResponse {
 }
 
+/** A deletion of data that may be newer than the restored cluster state. */
+export interface HeldDeletion {
+  /** Such as "volume/data". */
+  subject: string;
+  /** The node that has the data. */
+  node: string;
+  /** What the node would do, such as "delete the replica". */
+  action: string;
+}
+
+/** No fields. */
+export interface ListHeldDeletionsRequest {
+}
+
+/** All held deletions. */
+export interface ListHeldDeletionsResponse {
+  /** In order of their nodes. */
+  deletions: HeldDeletion[];
+}
+
+/** Confirms held deletions. */
+export interface ConfirmHeldDeletionsRequest {
+  /** As ListHeldDeletions returns it. */
+  subject: string;
+  /** Confirms only the deletion on this node; empty for all nodes. */
+  node: string;
+  /** Only validates the request. */
+  dryRun: boolean;
+}
+
+/** The nodes carry the deletions out in the background. */
+export interface ConfirmHeldDeletionsResponse {
+  /** The confirmed deletions. */
+  deletions: HeldDeletion[];
+}
+
 /** Begins a cluster shutdown. */
 export interface ShutDownClusterRequest {
   /** Proceeds although KubeVirt VMs run, or volumes of other clients are attached. */
@@ -3869,6 +3905,406 @@ export const ForgetCoordinatorResponse: MessageFns<ForgetCoordinatorResponse> = 
   },
 };
 
+function createBaseHeldDeletion(): HeldDeletion {
+  return { subject: "", node: "", action: "" };
+}
+
+export const HeldDeletion: MessageFns<HeldDeletion> = {
+  encode(message: HeldDeletion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.subject !== "") {
+      writer.uint32(10).string(message.subject);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.action !== "") {
+      writer.uint32(26).string(message.action);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HeldDeletion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHeldDeletion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.action = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): HeldDeletion {
+    return {
+      subject: isSet(object.subject) ? globalThis.String(object.subject) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      action: isSet(object.action) ? globalThis.String(object.action) : "",
+    };
+  },
+
+  toJSON(message: HeldDeletion): unknown {
+    const obj: any = {};
+    if (message.subject !== "") {
+      obj.subject = message.subject;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.action !== "") {
+      obj.action = message.action;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<HeldDeletion>, I>>(base?: I): HeldDeletion {
+    return HeldDeletion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HeldDeletion>, I>>(object: I): HeldDeletion {
+    const message = createBaseHeldDeletion();
+    message.subject = object.subject ?? "";
+    message.node = object.node ?? "";
+    message.action = object.action ?? "";
+    return message;
+  },
+};
+
+function createBaseListHeldDeletionsRequest(): ListHeldDeletionsRequest {
+  return {};
+}
+
+export const ListHeldDeletionsRequest: MessageFns<ListHeldDeletionsRequest> = {
+  encode(_: ListHeldDeletionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListHeldDeletionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListHeldDeletionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ListHeldDeletionsRequest {
+    return {};
+  },
+
+  toJSON(_: ListHeldDeletionsRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ListHeldDeletionsRequest>, I>>(base?: I): ListHeldDeletionsRequest {
+    return ListHeldDeletionsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListHeldDeletionsRequest>, I>>(_: I): ListHeldDeletionsRequest {
+    const message = createBaseListHeldDeletionsRequest();
+    return message;
+  },
+};
+
+function createBaseListHeldDeletionsResponse(): ListHeldDeletionsResponse {
+  return { deletions: [] };
+}
+
+export const ListHeldDeletionsResponse: MessageFns<ListHeldDeletionsResponse> = {
+  encode(message: ListHeldDeletionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.deletions) {
+      HeldDeletion.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListHeldDeletionsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListHeldDeletionsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.deletions.push(HeldDeletion.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListHeldDeletionsResponse {
+    return {
+      deletions: globalThis.Array.isArray(object?.deletions)
+        ? object.deletions.map((e: any) => HeldDeletion.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: ListHeldDeletionsResponse): unknown {
+    const obj: any = {};
+    if (message.deletions?.length) {
+      obj.deletions = message.deletions.map((e) => HeldDeletion.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ListHeldDeletionsResponse>, I>>(base?: I): ListHeldDeletionsResponse {
+    return ListHeldDeletionsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListHeldDeletionsResponse>, I>>(object: I): ListHeldDeletionsResponse {
+    const message = createBaseListHeldDeletionsResponse();
+    message.deletions = object.deletions?.map((e) => HeldDeletion.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseConfirmHeldDeletionsRequest(): ConfirmHeldDeletionsRequest {
+  return { subject: "", node: "", dryRun: false };
+}
+
+export const ConfirmHeldDeletionsRequest: MessageFns<ConfirmHeldDeletionsRequest> = {
+  encode(message: ConfirmHeldDeletionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.subject !== "") {
+      writer.uint32(10).string(message.subject);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmHeldDeletionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmHeldDeletionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ConfirmHeldDeletionsRequest {
+    return {
+      subject: isSet(object.subject) ? globalThis.String(object.subject) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: ConfirmHeldDeletionsRequest): unknown {
+    const obj: any = {};
+    if (message.subject !== "") {
+      obj.subject = message.subject;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ConfirmHeldDeletionsRequest>, I>>(base?: I): ConfirmHeldDeletionsRequest {
+    return ConfirmHeldDeletionsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ConfirmHeldDeletionsRequest>, I>>(object: I): ConfirmHeldDeletionsRequest {
+    const message = createBaseConfirmHeldDeletionsRequest();
+    message.subject = object.subject ?? "";
+    message.node = object.node ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseConfirmHeldDeletionsResponse(): ConfirmHeldDeletionsResponse {
+  return { deletions: [] };
+}
+
+export const ConfirmHeldDeletionsResponse: MessageFns<ConfirmHeldDeletionsResponse> = {
+  encode(message: ConfirmHeldDeletionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.deletions) {
+      HeldDeletion.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmHeldDeletionsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmHeldDeletionsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.deletions.push(HeldDeletion.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ConfirmHeldDeletionsResponse {
+    return {
+      deletions: globalThis.Array.isArray(object?.deletions)
+        ? object.deletions.map((e: any) => HeldDeletion.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: ConfirmHeldDeletionsResponse): unknown {
+    const obj: any = {};
+    if (message.deletions?.length) {
+      obj.deletions = message.deletions.map((e) => HeldDeletion.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ConfirmHeldDeletionsResponse>, I>>(base?: I): ConfirmHeldDeletionsResponse {
+    return ConfirmHeldDeletionsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ConfirmHeldDeletionsResponse>, I>>(object: I): ConfirmHeldDeletionsResponse {
+    const message = createBaseConfirmHeldDeletionsResponse();
+    message.deletions = object.deletions?.map((e) => HeldDeletion.fromPartial(e)) || [];
+    return message;
+  },
+};
+
 function createBaseShutDownClusterRequest(): ShutDownClusterRequest {
   return { force: false, dryRun: false };
 }
@@ -5690,6 +6126,30 @@ export const ClusterServiceService = {
       Buffer.from(StartClusterResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartClusterResponse => StartClusterResponse.decode(value),
   },
+  /** Lists the deletions that wait for confirmation after a restore of the cluster state. */
+  listHeldDeletions: {
+    path: "/keelson.v1.ClusterService/ListHeldDeletions" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListHeldDeletionsRequest): Buffer =>
+      Buffer.from(ListHeldDeletionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListHeldDeletionsRequest => ListHeldDeletionsRequest.decode(value),
+    responseSerialize: (value: ListHeldDeletionsResponse): Buffer =>
+      Buffer.from(ListHeldDeletionsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListHeldDeletionsResponse => ListHeldDeletionsResponse.decode(value),
+  },
+  /** Lets the nodes carry out the held deletions of one subject. NOT_FOUND if it has none. */
+  confirmHeldDeletions: {
+    path: "/keelson.v1.ClusterService/ConfirmHeldDeletions" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ConfirmHeldDeletionsRequest): Buffer =>
+      Buffer.from(ConfirmHeldDeletionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ConfirmHeldDeletionsRequest => ConfirmHeldDeletionsRequest.decode(value),
+    responseSerialize: (value: ConfirmHeldDeletionsResponse): Buffer =>
+      Buffer.from(ConfirmHeldDeletionsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ConfirmHeldDeletionsResponse => ConfirmHeldDeletionsResponse.decode(value),
+  },
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: {
     path: "/keelson.v1.ClusterService/VerifyCluster" as const,
@@ -5930,6 +6390,10 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   shutDownCluster: handleUnaryCall<ShutDownClusterRequest, ShutDownClusterResponse>;
   /** Ends a shutdown. FAILED_PRECONDITION while a node is not online, NOT_FOUND for an unknown node. */
   startCluster: handleUnaryCall<StartClusterRequest, StartClusterResponse>;
+  /** Lists the deletions that wait for confirmation after a restore of the cluster state. */
+  listHeldDeletions: handleUnaryCall<ListHeldDeletionsRequest, ListHeldDeletionsResponse>;
+  /** Lets the nodes carry out the held deletions of one subject. NOT_FOUND if it has none. */
+  confirmHeldDeletions: handleUnaryCall<ConfirmHeldDeletionsRequest, ConfirmHeldDeletionsResponse>;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: handleUnaryCall<VerifyClusterRequest, VerifyClusterResponse>;
   /**
@@ -6052,6 +6516,38 @@ export interface ClusterServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartClusterResponse) => void,
+  ): ClientUnaryCall;
+  /** Lists the deletions that wait for confirmation after a restore of the cluster state. */
+  listHeldDeletions(
+    request: ListHeldDeletionsRequest,
+    callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
+  ): ClientUnaryCall;
+  listHeldDeletions(
+    request: ListHeldDeletionsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
+  ): ClientUnaryCall;
+  listHeldDeletions(
+    request: ListHeldDeletionsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
+  ): ClientUnaryCall;
+  /** Lets the nodes carry out the held deletions of one subject. NOT_FOUND if it has none. */
+  confirmHeldDeletions(
+    request: ConfirmHeldDeletionsRequest,
+    callback: (error: ServiceError | null, response: ConfirmHeldDeletionsResponse) => void,
+  ): ClientUnaryCall;
+  confirmHeldDeletions(
+    request: ConfirmHeldDeletionsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ConfirmHeldDeletionsResponse) => void,
+  ): ClientUnaryCall;
+  confirmHeldDeletions(
+    request: ConfirmHeldDeletionsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ConfirmHeldDeletionsResponse) => void,
   ): ClientUnaryCall;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster(

@@ -1,0 +1,109 @@
+/**
+ * Records which data a node had when the cluster state was restored. The restored records can call
+ * that data obsolete although it has been in use since the backup, so no order to destroy it
+ * reaches the node; see `nodes/dispatch/held-deletions.ts`.
+ */
+import { contentUidOf, isDiskful, isHidden, type ObservedState } from '@keelson/shared/model'
+import { createDraft, type NodeRecord, poolId, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findNode } from '../../common/lookup.ts'
+import { tasksOf } from '../../storage/disk/task.ts'
+
+/** The ID of whatever is on the disks that a pool would wipe when it is created. */
+export function poolWipeId(poolUid: string): string {
+  return `wipe/${poolUid}`
+}
+
+/** The IDs of everything that the node may have, given its first full report. */
+export function findData(
+  state: StateView,
+  node: string,
+  observed: ObservedState,
+): readonly string[] {
+  const replicas = observed.replicas.filter(({ phase }) => phase !== 'Absent')
+  const others = [...observed.snapshots, ...observed.pools].filter(
+    ({ phase }) => phase !== 'Absent',
+  )
+  const reported = new Set([
+    ...replicas.map(({ volumeUid }) => volumeUid),
+    ...others.map(({ uid }) => uid),
+  ])
+
+  /** Only the complete listing of a working pool proves that data is gone. */
+  function mayExist({ pool, uid }: RecordedData): boolean {
+    const poolUid = state.pools.get(poolId(node, pool))?.meta.uid
+    const listing = observed.pools.find((one) => one.uid === poolUid)
+    if (reported.has(uid) || listing?.phase !== 'Ready') return true
+    return listing.orphans.some((orphan) => orphan.includes(uid) || /^and \d+ more$/.test(orphan))
+  }
+
+  // An operation can add a replica that the node has already, and then remove it again.
+  const withDisks = replicas.filter(({ replication }) => replication?.disk !== 'Diskless')
+  const pools = [...state.nodeIndex.poolsOn(node)].map((id) => state.pools.get(id)!.meta.uid)
+  const finishedTasks = new Set(
+    observed.diskTasks?.flatMap(({ id, phase }) => (phase === 'Ready' ? id : [])),
+  )
+
+  const ids = [
+    ...withDisks.map(({ volumeUid }) => volumeUid),
+    ...recordedData(state, node)
+      .filter(mayExist)
+      .map(({ uid }) => uid),
+    // The disks of a pool that was deleted after the backup may have a new use.
+    ...pools.map((uid) => (reported.has(uid) ? uid : poolWipeId(uid))),
+    ...tasksOf(state, node).flatMap(({ id }) => (finishedTasks.has(id) ? [] : id)),
+  ]
+  return [...new Set(ids)]
+}
+
+interface RecordedData {
+  readonly uid: string
+  readonly pool: string
+}
+
+/** The replicas and snapshots that the restored records place on the node. */
+function recordedData(state: StateView, node: string): readonly RecordedData[] {
+  const replicas = [...state.nodeIndex.volumesOn(node)].flatMap((name) => {
+    const volume = state.volumes.get(name)!
+    return volume.status.replicas
+      .filter((replica) => replica.node === node && isDiskful(replica))
+      .map(({ pool, staleContentUid }) => ({ pool, uid: staleContentUid ?? contentUidOf(volume) }))
+  })
+
+  const snapshots = [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
+    // These only serve a clone or a backup, and no user can restore them.
+    if (isHidden(name)) return []
+
+    const { meta, status } = state.snapshots.get(name)!
+    return status.replicas
+      .filter((copy) => copy.node === node)
+      .map(({ pool }) => ({ pool, uid: meta.uid }))
+  })
+
+  return [...replicas, ...snapshots]
+}
+
+/** The node with exactly this data protected. */
+export function withProtectedData(record: NodeRecord, ids: readonly string[]): NodeRecord {
+  const { protectedData: _, ...node } = record
+  return ids.length > 0 ? { ...node, protectedData: ids } : node
+}
+
+/** Ends the protection of some data, so that deletions of it reach the node. */
+export function decideUnprotectData(
+  state: StateView,
+  { confirmed, ids, node: name, stamp }: CommandOf<'UnprotectData'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const node: NodeRecord = findNode(state, name)
+  const { protectedData = [] } = node
+
+  const released = new Set(ids)
+  const left = protectedData.filter((id) => !released.has(id))
+  if (left.length === protectedData.length) return draft.decision({ name })
+
+  draft.put('node', name, withProtectedData(node, left))
+  draft.touchNode(name)
+  if (confirmed) draft.event('Normal', 'DeletionConfirmed', `node/${name}`, confirmed)
+  return draft.decision({ name })
+}
