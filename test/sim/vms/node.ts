@@ -3,6 +3,7 @@ import type { PeerCredentials } from '@keelson/agent/connection/peers'
 import type { CreateDriver } from '@keelson/agent/reconcile'
 import type { FakeReplicationNode } from '@keelson/agent/storage/drbd'
 import { KeelsonError } from '@keelson/shared/errors'
+import { WATCHDOG_SERVICE_CAPABILITY } from '@keelson/shared/node-items'
 import { type Rng, sleep } from '@keelson/shared/runtime'
 import { createVmDriver } from '../../../agent/src/vms/driver.ts'
 import type { VmRecordStore, VmRunRecord } from '../../../agent/src/vms/records.ts'
@@ -11,6 +12,7 @@ import type { VmSystem } from '../../../agent/src/vms/system.ts'
 import { createHypervisor, type Hypervisor, type HypervisorOptions } from './hypervisor.ts'
 import { createLibvirt } from './libvirt.ts'
 import type { PeerNetwork } from './migration.ts'
+import { simulateWatchdog } from './watchdog.ts'
 
 /** What the VMs of a node need. */
 export interface VmNodeOptions extends HypervisorOptions {
@@ -43,6 +45,7 @@ const unsupported = (): Promise<never> =>
 export function createVmNode(options: VmNodeOptions): VmNode {
   const { clock, name: node, rng } = options
   const hypervisor = createHypervisor(options)
+  const watchdog = simulateWatchdog(clock, options.replicated, hypervisor)
   const records = new Map<string, VmRunRecord>()
 
   function driver(isAlive: () => boolean): CreateDriver {
@@ -60,7 +63,7 @@ export function createVmNode(options: VmNodeOptions): VmNode {
 
     return (context) =>
       createVmDriver(driverDeps(node), context, {
-        system: createSystem(options, hypervisor),
+        system: createSystem(options, hypervisor, watchdog.hostFor(isAlive)),
         libvirt: createLibvirt({ ...options, hypervisor, delay, migrate }),
         notebook,
         sockets,
@@ -71,9 +74,10 @@ export function createVmNode(options: VmNodeOptions): VmNode {
 
   return {
     ...hypervisor,
-    capabilities: [],
+    capabilities: [WATCHDOG_SERVICE_CAPABILITY],
     driver,
     powerOff() {
+      watchdog.powerOff()
       for (const uid of hypervisor.guests.keys()) hypervisor.stop(uid, 'Unknown')
     },
     erase() {
@@ -97,7 +101,11 @@ function driverDeps(node: string): VmDriverDeps {
   }
 }
 
-function createSystem({ bootId, findDevice }: VmNodeOptions, hypervisor: Hypervisor): VmSystem {
+function createSystem(
+  { bootId, findDevice }: VmNodeOptions,
+  hypervisor: Hypervisor,
+  fencing: VmSystem['fencing'],
+): VmSystem {
   const { guests } = hypervisor
   const ignore = async (): Promise<void> => undefined
   const isWritable = (volume: string): boolean => findDevice(volume)?.isWritable() ?? false
@@ -133,10 +141,7 @@ function createSystem({ bootId, findDevice }: VmNodeOptions, hypervisor: Hypervi
 
     findProcess: async (uid) => guests.get(uid)?.pid,
     isProcess: async (uid, pid) => guests.get(uid)?.pid === pid,
-    kill(pid) {
-      const guest = [...guests.values()].find((one) => one.pid === pid)
-      if (guest) hypervisor.stop(guest.uid, 'Crashed')
-    },
+    fencing,
     setOomScore: ignore,
   }
 }

@@ -1,0 +1,74 @@
+/** VM failover with the real drivers and watchdog. Times are simulated, so they are exact. */
+import { expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+
+function withVm(
+  replicas: number,
+  script: (scenario: Scenario, home: string) => Promise<unknown>,
+): Promise<void> {
+  return runScenario({ nodes: 3 }, async (scenario) => {
+    await scenario.run('UpdateSettings', { values: { 'replication.heal-after': 600_000 } })
+    await script(scenario, await scenario.createVm('web', replicas))
+  })
+}
+
+function untilMoved({ guestsOf, isWriting, until }: Scenario, home: string): Promise<number> {
+  return until(() => guestsOf('web').some((node) => node !== home) && isWriting('web'))
+}
+
+it.each([2, 3])('restarts a VM with %d replicas within 40 s of a power cut', (replicas) =>
+  withVm(replicas, async (scenario, home) => {
+    scenario.faults.powerOff(home)
+    expect(await untilMoved(scenario, home)).toBeLessThan(40_000)
+  }),
+)
+
+it.each([2, 3])('restarts a VM with %d replicas when only replication fails', (replicas) =>
+  withVm(replicas, async (scenario, home) => {
+    const repair = scenario.faults.cutReplication(home)
+    await untilMoved(scenario, home)
+
+    repair()
+    await scenario.until(() => scenario.state().volumes.get('web-root')!.status.phase === 'Ready')
+  }),
+)
+
+it.each([
+  ['isolate', 15_000],
+  ['cutReplication', 15_000],
+  ['cutControl', 120_000],
+  ['killAgent', 120_000],
+] as const)('restarts nothing after %s for %d ms', (fault, durationMs) =>
+  withVm(3, async ({ faults, guestsOf, isWriting, state, wait }, home) => {
+    const startedAt = () => state().virtualMachines.get('web')!.status.startedAt
+    await wait(2_000)
+    const before = startedAt()
+
+    const repair = faults[fault](home)
+    await wait(durationMs)
+    repair()
+    await wait(60_000)
+    expect([guestsOf('web'), startedAt(), isWriting('web')]).toEqual([[home], before, true])
+  }),
+)
+
+it('kills the old guest first, although its agent died long before the partition', () =>
+  withVm(3, async (scenario, home) => {
+    scenario.faults.killAgent(home)
+    await scenario.wait(120_000)
+    scenario.faults.cutReplication(home)
+
+    await untilMoved(scenario, home)
+    expect(scenario.guestsOf('web')).not.toContain(home)
+  }))
+
+it('kills the old guest first, although its node missed a shorter delay', () =>
+  withVm(3, async (scenario, home) => {
+    await scenario.run('UpdateSettings', { values: { 'vm.failover-after': 120_000 } })
+    await scenario.wait(2_000)
+    scenario.faults.isolate(home)
+    await scenario.run('UpdateSettings', { values: { 'vm.failover-after': 15_000 } })
+
+    await untilMoved(scenario, home)
+    expect(scenario.guestsOf('web')).not.toContain(home)
+  }))
