@@ -8,6 +8,7 @@ import { findConflict } from '../../../operations/index.ts'
 import { sharesVolume } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { runsOnAssignedNode } from './phase.ts'
 
@@ -49,15 +50,21 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
   // The detach would take the volume from the other VMs too.
   if (sharesVolume(state, vm.meta.name)) return 'it shares a volume with other VMs'
 
-  for (const { meta, spec, status } of volumesWithoutQuorum(state, vm)) {
+  for (const volume of volumesWithoutQuorum(state, vm)) {
+    const { meta, spec, status } = volume
+
     // A guest that is left alone continues without a restart when quorum returns.
-    if (!status.replicas.some((replica) => hasQuorumAndData(state, replica))) {
-      return 'no other node has quorum'
-    }
+    const quorate = status.replicas.filter((replica) => hasQuorumAndData(state, replica))
+    if (quorate.length === 0) return 'no other node has quorum'
 
     // Protocol A acknowledges writes that have not reached a peer.
     if (state.classes.get(spec.storageClass)?.spec.replication?.protocol === 'A') {
       return 'asynchronous replicas may lack its last writes'
+    }
+
+    // Replicas can regain quorum among themselves although all of them have missed writes.
+    if (quorate.every((replica) => replicasNewerThan(state, volume, replica).length > 0)) {
+      return 'the replicas with quorum may lack its last writes'
     }
 
     if (status.migration || findConflict(state, `volume/${meta.name}`, 'detach')) {
