@@ -223,3 +223,15 @@ it('leaves a guest the interface that it got after the backup, until it restarts
   await cluster.wait(2)
   expect(spec()).not.toMatchObject({ keepsDevices: true })
 })
+
+it('does not hold a deletion that a user requests before all nodes have reported', async () => {
+  await using cluster = await startCluster()
+  await cluster.call('CreateVolume', { name: 'data', spec: DISK.newVolume.spec })
+  await restore(cluster, await cluster.records())
+  await cluster.agents[0]!.connect(cluster.term())
+
+  await cluster.submit('DeleteVolume', { name: 'data' })
+  await cluster.connect(cluster.agents.slice(1))
+  await cluster.wait(5)
+  expect([cluster.state.volumes.size, await cluster.findings()]).toEqual([0, []])
+})

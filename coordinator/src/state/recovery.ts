@@ -23,6 +23,8 @@ export interface UnmanagedVm {
 export interface NodeRecord extends Node {
   /** It has not reported its VMs and data since the restore. */
   readonly awaitsReport?: true
+  /** Until that report, the IDs of the data that users have deleted since the restore. */
+  readonly deletedData?: readonly string[]
   /** IDs of the data that it had at the restore. It is not told to destroy these. Never empty. */
   readonly protectedData?: readonly string[]
   readonly unmanagedVms?: readonly UnmanagedVm[]

@@ -88,10 +88,13 @@ export function decideEndNodeRecovery(
   { data, node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  const { awaitsReport: _, ...node }: NodeRecord = findNode(state, name)
+  const { awaitsReport: _, deletedData = [], ...node }: NodeRecord = findNode(state, name)
   failRestoredMigrations(draft, name)
   const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]
-  const guarded = withProtectedData(node, data)
+  const guarded = withProtectedData(
+    node,
+    data.filter((id) => !deletedData.includes(id)),
+  )
   draft.put('node', name, { ...guarded, ...(segments.length > 0 && { unmanagedSegments }) })
   draft.touchNode(name)
   return draft.decision({ name })

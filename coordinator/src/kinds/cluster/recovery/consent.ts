@@ -1,0 +1,56 @@
+/** Lets a deletion that a user requests after a restore proceed without a second confirmation. */
+import { contentUidOf } from '@keelson/shared/model'
+import { createDraft, type StateView, type Write } from '../../../state/index.ts'
+import type { Command, Decision } from '../../common/command.ts'
+import { includeDecision } from '../../common/compose.ts'
+import { withProtectedData } from './protected-data.ts'
+
+/** These name what they delete. The cancellation of an operation does not, so it is no consent. */
+const DELETIONS: ReadonlySet<Command['type']> = new Set([
+  'DeleteVolume',
+  'DeleteSnapshot',
+  'DeletePool',
+] as const)
+
+/** A user's decision, which also ends the protection of the data that it deletes. */
+export function withConsent(state: StateView, command: Command, decision: Decision): Decision {
+  if (!DELETIONS.has(command.type)) return decision
+
+  const deleted = decision.writes.flatMap(dataDeletedBy).filter(({ node }) => {
+    const record = state.table('node').get(node)
+    return record?.awaitsReport || record?.protectedData
+  })
+  if (deleted.length === 0) return decision
+
+  const draft = createDraft(state, command.stamp)
+  const outcome = includeDecision(draft, () => decision)
+
+  for (const { id, node } of deleted) {
+    const record = draft.get('node', node)!
+    const { awaitsReport, deletedData = [], protectedData = [] } = record
+    const next = awaitsReport
+      ? { ...record, deletedData: [...deletedData, id] }
+      : withProtectedData(
+          record,
+          protectedData.filter((other) => other !== id),
+        )
+    draft.put('node', node, next)
+  }
+  return draft.decision(outcome)
+}
+
+function dataDeletedBy({
+  kind,
+  value,
+}: Write): readonly { readonly node: string; readonly id: string }[] {
+  if (kind === 'volume' && value?.meta.deletionRequestedAt !== undefined) {
+    return value.status.replicas.map(({ node }) => ({ node, id: contentUidOf(value) }))
+  }
+  if (kind === 'snapshot' && value?.meta.deletionRequestedAt !== undefined) {
+    return value.status.replicas.map(({ node }) => ({ node, id: value.meta.uid }))
+  }
+  if (kind === 'pool' && value?.status.phase === 'Deleting') {
+    return [{ node: value.spec.node, id: value.meta.uid }]
+  }
+  return []
+}
