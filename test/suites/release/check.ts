@@ -10,8 +10,26 @@ import { describeRemaining, findRemaining, missingVariables, type Remaining } fr
 import { type Catalog, type Step, selectSuites, withBuilds } from './steps.ts'
 
 /** Variables that shorten or vary a suite, or make it accept any output. */
-const OVERRIDES =
-  /^(FAULTS|FAULT_SECONDS|FC_SEED|LAB_POOLS|LAB_SUITE|MAKEFLAGS|ONLY|ROUNDS|SEEDS?|STEPS|TOFU|UPDATE_GOLDEN|VOLUMES|KEELSON_TEST_NODE)$/
+const OVERRIDES = [
+  'FAULTS',
+  'FAULT_SECONDS',
+  'FC_SEED',
+  'FROM',
+  'KEELSON_TEST_NODE',
+  'LAB_POOLS',
+  'LAB_SUITE',
+  'MAKEFLAGS',
+  'MIX',
+  'ONLY',
+  'PARTITIONS',
+  'ROUNDS',
+  'SEED',
+  'SEEDS',
+  'STEPS',
+  'TOFU',
+  'UPDATE_GOLDEN',
+  'VOLUMES',
+]
 
 /** Readies the machine for the steps of one tier. */
 export type Prepare = (steps: readonly Step[], tier: string) => void
@@ -69,9 +87,7 @@ function parseBudgetMs(minutes: string | undefined): number {
 }
 
 async function runPending(pending: readonly Remaining[], run: Run): Promise<void> {
-  for (const name of Object.keys(process.env)) {
-    if (OVERRIDES.test(name)) delete process.env[name]
-  }
+  for (const name of OVERRIDES) delete process.env[name]
 
   const startedAt = Date.now()
   const outcomes: Outcome[] = []
