@@ -63,7 +63,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['/usr/include/google/protobuf/timestamp.proto', 'libprotobuf-dev', [WALKTHROUGHS]],
   ['/usr/lib/python3/dist-packages/grpc', 'python3-grpcio', [WALKTHROUGHS]],
   ['/usr/lib/python3/dist-packages/google/protobuf', 'python3-protobuf', [WALKTHROUGHS]],
-  ['chromium', 'chromium', ['test/console']],
+  ['chromium', 'chromium', ['test/console', 'test/fencing/power']],
   ['promtool', 'prometheus', ['coordinator/src/telemetry/metrics', 'test/console/console']],
   ['ssh-keygen', 'openssh-client', ['cli/src/commands/cloud-init']],
   ['sshd', 'openssh-server', ['cli/src/servers', 'shared/src/exec', 'test/e2e', 'test/lab']],
