@@ -18,10 +18,7 @@ settings: { vm.cpu-model: host-passthrough }
 virtualMachine: { meta: { name: web }, spec: { compute: { vcpus: 1, memoryBytes: ${memory} } } }`
 
 it('documents every setting, and accepts its own output as a manifest', async () => {
-  const page = readFileSync(
-    new URL('../../docs/how-to/cluster/settings.md', import.meta.url),
-    'utf8',
-  )
+  const page = readFileSync(new URL('../../docs/reference/settings.md', import.meta.url), 'utf8')
   const shown = await cluster.ok('cluster settings show -o json')
   for (const { accepts, defaultValue, name } of JSON.parse(shown).settings as Setting[])
     expect(page).toContain(`| \`${name}\` | ${defaultValue} | ${accepts} |`)
