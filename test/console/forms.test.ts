@@ -262,13 +262,14 @@ it('creates a router, a security group, and a VM that uses them', async () => {
     ssh: true,
     'Floating IP': 'edge',
     'User data': USER_DATA,
+    'Do not install the guest agent': true,
   })
   await user.command()
   await user.audit('vm-form')
   await submit()
   expect(await specOf('vm', 'shop/web')).toMatchObject({
     compute: { vcpus: 1 },
-    cloudInit: { sshKeys: [publicKey], userData: USER_DATA },
+    cloudInit: { sshKeys: [publicKey], userData: USER_DATA, installGuestAgent: false },
   })
   await user.visit('machines/web')
   await shows('ssh debian@192.0.2.')

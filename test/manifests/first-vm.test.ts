@@ -1,8 +1,12 @@
 /** A VM from only a name and an image: the catalog on a local mirror, saved keys and defaults. */
+
 import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { findCatalogImage } from '@keelson/shared/image-catalog'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type Cluster, startCluster } from './cluster.ts'
@@ -92,7 +96,7 @@ it('gives the CLI and manifests the same defaults, and changes nothing that exis
       compute: { vcpus: 1, memoryBytes: String(2 ** 31) },
       disks: [{ newVolume: { spec: { sizeBytes: String(20 * 2 ** 30), replicas: 3 } } }],
       interfaces: [{ network: 'default' }],
-      cloudInit: { sshKeys: [keyOf('admin')], loginUser: 'debian' },
+      cloudInit: { sshKeys: [keyOf('admin')], loginUser: 'debian', installGuestAgent: true },
     })
   await cluster.ok('cluster settings set vm.cpus=4 vm.disk-size=30GiB')
   for (const manifest of [vmManifest('db'), vmManifest('old'), subnet('bare'), subnet('default')])
@@ -132,4 +136,28 @@ it("never gives a VM another owner's key, network or image", async () => {
   await cluster.ok('vm create third --image debian-12')
   expect((await cluster.show('image', 'debian-12')).meta.tenant).toBeUndefined()
   expect((await specOf('third')).cloudInit.sshKeys).toEqual([keyOf('admin')])
+})
+
+it('lets a VM decline the guest agent, and keeps that through changes', async () => {
+  await cluster.ok('vm create lean --image debian-13 --no-guest-agent --halted')
+  await cluster.ok('vm reinstall lean --image debian-12')
+  await cluster.ok('apply', vmManifest('plain', 'cloudInit: {installGuestAgent: false},'))
+  await cluster.ok('apply', vmManifest('plain', 'cloudInit: {userData: "#!/bin/sh"},'))
+
+  for (const name of ['lean', 'plain']) {
+    expect((await specOf(name)).cloudInit.installGuestAgent).toBe(false)
+  }
+})
+
+it('warns about user data that does not create the login user', async ({ onTestFinished }) => {
+  const directory = await mkdtemp(join(tmpdir(), 'keelson-user-data-'))
+  onTestFinished(() => rm(directory, { recursive: true }))
+  const file = join(directory, 'users.yaml')
+  await writeFile(file, '#cloud-config\nusers:\n  - name: deploy\n')
+  const warnings = async (flags: string): Promise<string> =>
+    (await cluster.run(`vm create own --image debian-13 --user-data ${file} ${flags}`)).stderr
+
+  expect(await warnings('--dry-run')).toContain('--login-user')
+  expect(await warnings('--dry-run --count 2')).toContain('--login-user')
+  expect(await warnings('--login-user deploy')).toContain('To log in')
 })

@@ -26,7 +26,10 @@ it('creates every kind, and then plans nothing', async () => {
   await tofu.write(FIRST)
   await tofu.ok('apply')
   expect((await cluster.show('volume', 'shop/again')).status.phase).toBe('VOLUME_PHASE_READY')
-  expect((await cluster.show('vm', 'shop/web')).spec.cloudInit.sshKeys).toHaveLength(1)
+  expect((await cluster.show('vm', 'shop/web')).spec.cloudInit).toMatchObject({
+    sshKeys: [expect.any(String)],
+    installGuestAgent: false,
+  })
   expect((await cluster.show('backup-target', 'nas')).status.phase).toBe(
     'BACKUP_TARGET_PHASE_READY',
   )

@@ -167,7 +167,7 @@ resource "keelson_virtual_machine" "web" {
     mac_address  = "52:54:00:AB:CD:EF"
     ip_addresses = ["FD00:0::9", "10.1.0.9"]
   }]
-  cloud_init = { user_data = "#cloud-config\npackages: [nginx]\n" }
+  cloud_init = { user_data = "#cloud-config\npackages: [nginx]\n", install_guest_agent = false }
   depends_on = [keelson_ssh_key.laptop]
 }
 

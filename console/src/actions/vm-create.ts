@@ -150,6 +150,12 @@ const FIELDS: readonly Field[] = [
     errorPattern: /user.?data/i,
   },
   {
+    name: 'noGuestAgent',
+    label: 'Do not install the guest agent',
+    kind: 'flag',
+    when: ({ source }) => source === 'image',
+  },
+  {
     group: 'Advanced',
     name: 'firmware',
     label: 'Firmware',
@@ -233,7 +239,11 @@ async function requestOf(values: Values) {
       ...(emulated && { model: 'E1000e' }),
     })),
     ...((values.source === 'image' || sshKeys.length > 0 || userData) && {
-      cloudInit: { ...(sshKeys.length > 0 && { sshKeys }), userData },
+      cloudInit: {
+        ...(sshKeys.length > 0 && { sshKeys }),
+        userData,
+        ...(values.noGuestAgent && { installGuestAgent: false }),
+      },
     }),
   }
   return {
@@ -281,13 +291,18 @@ export const CREATE_VM: Action<Managed> = {
       if (dryRun) return `${name}: is checked and placed after ${catalog} has been downloaded`
       await importCatalogImage(catalog, signal)
     }
-    const { placementReport, migrationWarning } = await callApi(createVirtualMachine, {
-      ...(await requestOf(values)),
-      noDefaultNetwork: true,
-      dryRun,
-    })
+    const { placementReport, loginWarning, migrationWarning } = await callApi(
+      createVirtualMachine,
+      {
+        ...(await requestOf(values)),
+        noDefaultNetwork: true,
+        dryRun,
+      },
+    )
     const placement = placementReport?.summary ?? `${values.cpus} vCPU, ${values.memory}`
-    const summary = [`${name}: ${placement}`, migrationWarning].filter(Boolean).join('; ')
+    const summary = [`${name}: ${placement}`, migrationWarning, loginWarning]
+      .filter(Boolean)
+      .join('; ')
     if (!router || dryRun) return summary
     try {
       return `${summary}; ${await changeFloatingIp(floatingIpOf(values), false)}`

@@ -102,4 +102,9 @@ export const NEW_IN_SCHEMA_21: NewFeatures = {
 /** Features that need schema version 22. */
 export const NEW_IN_SCHEMA_22: NewFeatures = {
   cluster: ({ failover }) => failover && 'cluster setting vm.failover-after',
+  virtualMachine({ bootChange, spec }) {
+    const next = bootChange?.goal.type === 'Reinstall' ? bootChange.goal.cloudInit : undefined
+    const installs = spec.cloudInit?.installGuestAgent || next?.installGuestAgent
+    return installs ? 'VM that installs the guest agent' : undefined
+  },
 }

@@ -1,5 +1,5 @@
 /** Validates the format and YAML syntax of user data, recognising formats as cloud-init does. */
-import { parseDocument, type YAMLError } from 'yaml'
+import { parse, parseDocument, type YAMLError } from 'yaml'
 
 /** Every VM of a node is in its desired state, which has to fit one message. */
 export const MAX_USER_DATA_BYTES = 32 * 1024
@@ -7,6 +7,12 @@ export const MAX_USER_DATA_BYTES = 32 * 1024
 const HEADER =
   /^[ \t\r\n]*(#cloud-config|#!|#include|#cloud-boothook|#part-handler|## template: jinja|#ps1|Content-Type:)/i
 const YAML_HEADER = /^\s*#cloud-config(?!-jsonp)/i
+const YAML_OPTIONS = {
+  logLevel: 'error',
+  prettyErrors: false,
+  uniqueKeys: false,
+  version: '1.1',
+} as const
 
 /** Whether user data is a MIME message. */
 export function isMime(text: string): boolean {
@@ -23,12 +29,22 @@ export function findFormatProblem(text: string): string | undefined {
 /** The first YAML syntax error of a cloud-config, with its line. Templates are not parsed. */
 export function findYamlProblem(text: string): string | undefined {
   if (!YAML_HEADER.test(text)) return undefined
-  const { errors } = parseDocument(text, { prettyErrors: false, uniqueKeys: false, version: '1.1' })
+  const { errors } = parseDocument(text, YAML_OPTIONS)
   const [error] = errors
   if (!error || isToleratedByPyYaml(error, text)) return undefined
   const line = text.slice(0, Math.min(error.pos[0], text.trimEnd().length)).split('\n').length
   // What follows a colon quotes the text, which may hold passwords.
   return `invalid cloud-config YAML in line ${line}: ${error.message.split(/: |; /)[0]}`
+}
+
+/** The settings of a cloud-config; undefined for other formats, and if it cannot be parsed. */
+export function parseCloudConfig(text: string): Readonly<Record<string, unknown>> | undefined {
+  if (!YAML_HEADER.test(text)) return undefined
+  try {
+    return parse(text, YAML_OPTIONS) ?? undefined
+  } catch {
+    return undefined
+  }
 }
 
 /** cloud-init's parser lets quoted strings and bracketed lists continue on unindented lines. */

@@ -99,6 +99,7 @@ export const COPY_RULES = {
   },
   CloudInit: {
     sshKeys: ['keep', 'keep', 'keep', 'renew'],
+    installGuestAgent: ['keep', 'keep', 'keep', 'renew'],
     loginUser: ['keep', 'keep', 'keep', 'renew'],
     userData: ['keep', 'keep', 'keep', 'renew'],
   },

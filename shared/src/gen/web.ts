@@ -1739,6 +1739,7 @@ export interface CreateVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly placementReport?: model.PlacementReport
   readonly migrationWarning?: string
+  readonly loginWarning?: string
 }
 
 export interface BatchCreateVirtualMachinesResponse {
@@ -1751,6 +1752,7 @@ export interface BatchCreateVirtualMachineResult {
   readonly message: string
   readonly placementReport?: model.PlacementReport
   readonly migrationWarning?: string
+  readonly loginWarning?: string
 }
 
 export interface ListVirtualMachinesResponse {
@@ -4237,6 +4239,7 @@ const CreateVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   placementReport: { maybe: () => PlacementReportShape },
   migrationWarning: { maybe: '' },
+  loginWarning: { maybe: '' },
 }
 
 const VirtualMachineShape: Shape = {
@@ -4309,6 +4312,7 @@ const CloudInitShape: Shape = {
   sshKeys: [''],
   userData: '',
   loginUser: { maybe: '' },
+  installGuestAgent: { maybe: false },
 }
 
 const VirtualMachineStatusShape: Shape = {
@@ -4421,6 +4425,7 @@ const BatchCreateVirtualMachineResultShape: Shape = {
   message: '',
   placementReport: { maybe: () => PlacementReportShape },
   migrationWarning: { maybe: '' },
+  loginWarning: { maybe: '' },
 }
 
 const ListVirtualMachinesResponseShape: Shape = {

@@ -57,6 +57,12 @@
   versions: [libvirt-daemon, qemu-system-x86]
   leavesOut: Windows, Secure Boot; rescue with UEFI or cloud-init
 
+- integration: Guest agent installation
+  suites: [guest-agent]
+  real: cloud-init, APT and systemd in a Debian 13 container
+  versions: [systemd-container]
+  leavesOut: The official images, DNF, the virtio channel
+
 - integration: Node networks
   suites: [bridges, trial, networks]
   real: Open vSwitch, OVN, kernel datapath

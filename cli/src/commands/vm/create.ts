@@ -93,6 +93,7 @@ export const create = defineVerb({
     defaultNetwork: negatable('do not attach the default network'),
     ...cloudInitFlags,
     savedKeys: negatable("do not authorize the owner's saved SSH keys"),
+    guestAgent: negatable('do not install qemu-guest-agent in a catalog image'),
     loginUser: text('name', 'account of the image that vm ssh logs in to'),
     locality,
     node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
@@ -151,13 +152,14 @@ export const create = defineVerb({
     const json = CreateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
     if (response.migrationWarning) session.progress.note(`Warning: ${response.migrationWarning}`)
+    if (response.loginWarning) session.progress.warn(response.loginWarning)
     if (flags.dryRun)
       return session.print(
         placementView(`vm/${name}`, { json, report, created: response.virtualMachine }),
       )
     await session.print(rowView(vmKind, response.virtualMachine, json))
     const hint = loginHint(name, response.virtualMachine?.spec)
-    if (hint) session.progress.note(hint)
+    if (hint && !response.loginWarning) session.progress.note(hint)
   },
 })
 
@@ -183,6 +185,7 @@ interface SpecValues extends ComputeValues, RuleValues {
   readonly userData: string | undefined
   readonly locality: 'required' | 'preferred' | 'ignored' | undefined
   readonly halted: boolean
+  readonly guestAgent: boolean
   readonly loginUser: string | undefined
   readonly file: string | undefined
 }
@@ -214,7 +217,11 @@ async function specOf(session: Session, flags: SpecValues): Promise<VirtualMachi
     disks,
     interfaces: [...interfaces, ...interfacesOf(flags.network, interfaces)],
     volumeLocality: flags.locality ? localityOf(flags.locality) : base.volumeLocality,
-    cloudInit: cloudInit && { ...cloudInit, loginUser: flags.loginUser ?? cloudInit.loginUser },
+    cloudInit: cloudInit && {
+      ...cloudInit,
+      loginUser: flags.loginUser ?? cloudInit.loginUser,
+      installGuestAgent: flags.guestAgent ? cloudInit.installGuestAgent : false,
+    },
   }
 }
 
@@ -259,6 +266,8 @@ async function createMany(
   await session.print(listView(vmKind, made, json))
   for (const { migrationWarning } of results)
     if (migrationWarning) session.progress.note(`Warning: ${migrationWarning}`)
+  const loginWarning = results.find((result) => result.loginWarning)?.loginWarning
+  if (loginWarning) session.progress.warn(loginWarning)
   const refused = results.flatMap((result, index) =>
     result.code === 0 ? [] : { result, name: requests[index]?.name ?? '' },
   )

@@ -41,7 +41,8 @@ export const ssh = defineVerb({
     const client = await session.client()
     const response = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })
     const { meta, spec, status } = requireResponseField(response.virtualMachine, `VM "${name}"`)
-    const user = at > 0 ? args.name.slice(0, at) : (status?.rescue ?? spec)?.cloudInit?.loginUser
+    const cloudInit = (status?.rescue ?? spec)?.cloudInit
+    const user = at > 0 ? args.name.slice(0, at) : cloudInit?.loginUser
     // ssh keeps the first value of an option, so omit those that the user passes.
     const passes = (pattern: RegExp): boolean =>
       leadingOptions(args.command).some((option) => pattern.test(option))
@@ -61,9 +62,17 @@ export const ssh = defineVerb({
       env: { ...env, KEELSON_TOKEN: token },
       signal,
     })
+    if (exitCode === SSH_FAILED && user === cloudInit?.loginUser) {
+      const { findLoginWarning } = await import('@keelson/shared/cloud-init')
+      const warning = findLoginWarning(cloudInit)
+      if (warning) session.progress.warn(warning)
+    }
     session.endWith(exitCode as ExitCode)
   },
 })
+
+/** The exit code of ssh for its own errors, such as a refused login. */
+const SSH_FAILED = 255
 
 /** The options of ssh that take the next word as their value. */
 const TAKES_VALUE = /^-[1246AaCfGgKkMNnqsTtVvXxYy]*[BbcDEeFIiJLlmOoPpQRSWw]$/

@@ -39,6 +39,7 @@ const COMMENTS: ReadonlySet<string> = new Set([
   'deletionPlan',
   'detachedVolumes',
   'diskPlans',
+  'loginWarning',
   'migrationWarning',
   'notes',
   'placementReport',

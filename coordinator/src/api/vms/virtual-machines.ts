@@ -8,6 +8,7 @@ import type {
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
 import { ComputeDemand } from '@keelson/shared/api'
+import { findLoginWarning } from '@keelson/shared/cloud-init'
 import {
   engineReportCodec,
   int64,
@@ -63,11 +64,13 @@ export function virtualMachineHandlers(
 
     async createVirtualMachine(request, context) {
       const { actor, term } = authorizeMutation(current, context)
-      const committed = await term.pipeline.submit(creation(term, actor, request))
+      const command = creation(term, actor, request)
+      const committed = await term.pipeline.submit(command)
       return {
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         placementReport: reportOf(committed),
         migrationWarning: committed.outcome.migrationWarning,
+        loginWarning: findLoginWarning(command.spec.cloudInit),
       }
     },
 
@@ -280,6 +283,7 @@ async function createPlanned(
     virtualMachine: presentCommitted(term, virtualMachines, command.name, committed),
     code: 0,
     migrationWarning: committed.outcome.migrationWarning,
+    loginWarning: findLoginWarning(command.spec.cloudInit),
     message: '',
     placementReport: report && placementReportCodec.write(report),
   }

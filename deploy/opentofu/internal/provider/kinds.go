@@ -89,7 +89,7 @@ const (
 // traits is keyed by message and field. "*" stands for the fields that are not listed.
 var traits = map[string]map[string]trait{
 	"BridgeSpec":    {"node": immutable},
-	"CloudInit":     {"login_user": sticky, "ssh_keys": sticky},
+	"CloudInit":     {"install_guest_agent": sticky, "login_user": sticky, "ssh_keys": sticky},
 	"ComputeDemand": {"cpu_model": sticky, "memory_bytes": sticky, "vcpus": sticky},
 	"FloatingIpSpec": {
 		"address":         immutable | sticky,

@@ -46,6 +46,7 @@ export const cloudInitCodec = to.record<pb.CloudInit, model.CloudInit>({
   sshKeys: to.texts,
   userData: to.text,
   loginUser: to.optional(to.text),
+  installGuestAgent: to.optional(to.bool),
 })
 
 export const virtualMachineSpecCodec = to.record<pb.VirtualMachineSpec, model.VirtualMachineSpec>({

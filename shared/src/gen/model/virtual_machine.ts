@@ -78,6 +78,11 @@ export interface CloudInit {
    * that of the catalog image.
    */
   readonly loginUser?: string
+  /**
+   * Whether vendor data installs qemu-guest-agent at the first boot. Defaults to true for a VM that
+   * is created or reinstalled from a catalog image. An update that omits it keeps the stored value.
+   */
+  readonly installGuestAgent?: boolean
 }
 
 /** Desired state of a VM. */

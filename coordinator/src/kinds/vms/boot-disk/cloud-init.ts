@@ -6,6 +6,7 @@ import { refuseInvalid } from '../../common/refuse.ts'
 import {
   checkCloudInit,
   checkCloudInitContent,
+  installsGuestAgentByDefault,
   requireSeedFits,
   seedBytes,
 } from '../cloud-init/index.ts'
@@ -33,7 +34,8 @@ export function reinstallCloudInit(
   if (sshKeys.length === 0 && userData === undefined && !loginUser && !image.spec.catalog)
     return undefined
   const base = spec.cloudInit ?? { sshKeys: savedKeys(state, vm), userData: '' }
-  const cloudInit = overridden(base, image, request)
+  const defaults = installsGuestAgentByDefault(state, image) ? { installGuestAgent: true } : {}
+  const cloudInit = overridden({ ...defaults, ...base }, image, request)
   requireSeedFits(state, status.node, { ...vm, spec: { ...spec, cloudInit } })
   return cloudInit
 }
@@ -64,6 +66,7 @@ function overridden(base: CloudInit, image: Image, request: CloudInitRequest): C
   const loginUser =
     request.loginUser || findCatalogImage(image.spec.catalog)?.loginUser || base.loginUser
   const cloudInit: CloudInit = {
+    ...base,
     sshKeys: request.sshKeys.length > 0 ? request.sshKeys.map((key) => key.trim()) : base.sshKeys,
     userData: request.userData ?? base.userData,
     ...(loginUser && { loginUser }),

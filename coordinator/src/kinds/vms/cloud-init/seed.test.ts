@@ -88,3 +88,29 @@ it('is refused where a host could not be told of it any more', () => {
   )
   create('none', '')
 })
+
+it.each([{}, { installGuestAgent: false }, { installGuestAgent: true }])(
+  'has vendor data only if the VM asks for it, also after an update by an older client: %j',
+  (setting) => {
+    const { run, state } = createPopulatedWorld()
+    const specWith = (more: object) =>
+      vmSpec({ runPolicy: 'Halted', cloudInit: { sshKeys: [], userData: '', ...more } })
+    run('CreateVirtualMachine', 'web', {
+      name: 'web',
+      labels: {},
+      spec: specWith(setting),
+      volumeUids: [],
+    })
+    run('UpdateVirtualMachine', 'web', {
+      name: 'web',
+      spec: specWith({}),
+      setLabels: {},
+      removeLabels: [],
+      expectedResourceVersion: 0,
+    })
+
+    const vm = state.virtualMachines.get('web')!
+    expect(vm.spec.cloudInit).toEqual(specWith(setting).cloudInit)
+    expect('vendor-data' in buildCloudInitSeed(state, vm)!).toBe(setting.installGuestAgent === true)
+  },
+)

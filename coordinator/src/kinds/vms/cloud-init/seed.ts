@@ -1,6 +1,6 @@
 /**
- * Generates a VM's cloud-init NoCloud seed. Everything except the user's own text is JSON, which is
- * valid YAML and needs no further quoting.
+ * Generates a VM's cloud-init NoCloud seed. Everything except user and vendor data is JSON, which
+ * is valid YAML and needs no further quoting.
  */
 import {
   localName,
@@ -10,6 +10,7 @@ import {
 import type { StateView } from '../../../state/index.ts'
 import type { NetworkRecord } from '../../networks/network/records.ts'
 import { overlaps, parseCidrRange, parseIpAddress } from '../../networks/network/subnets.ts'
+import { GUEST_AGENT_VENDOR_DATA } from './guest-agent.ts'
 
 /** Longest name that Linux gives to a link. */
 const LINK_CHARACTERS = 15
@@ -34,6 +35,7 @@ export function buildCloudInitSeed(
   return {
     'meta-data': `${JSON.stringify(metaData, null, 2)}\n`,
     'user-data': cloudInit.userData || '#cloud-config\n{}\n',
+    ...(cloudInit.installGuestAgent && { 'vendor-data': GUEST_AGENT_VENDOR_DATA }),
     'network-config': `${JSON.stringify({ version: 2, ethernets: Object.fromEntries(ethernets) }, null, 2)}\n`,
   }
 }

@@ -5,19 +5,21 @@
 import { formatSize, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
+import { GUEST_AGENT_VENDOR_DATA } from './guest-agent.ts'
 
 const MAX_NODE_BYTES = 2 * 2 ** 20
 
 const sizes = new WeakMap<object, number>()
 
-/** Bytes of user data and SSH keys, as they are sent to a node. */
+/** Bytes of user data, vendor data and SSH keys, as they are sent to a node. */
 export function seedBytes({ cloudInit }: VirtualMachineSpec): number {
   if (!cloudInit) return 0
-  const { sshKeys, userData } = cloudInit
+  const { installGuestAgent, sshKeys, userData } = cloudInit
   if (!sizes.has(cloudInit))
     sizes.set(
       cloudInit,
       Buffer.byteLength(userData) +
+        (installGuestAgent ? GUEST_AGENT_VENDOR_DATA.length : 0) +
         Buffer.byteLength(sshKeys.map((key) => JSON.stringify(key)).join()),
     )
   return sizes.get(cloudInit)!

@@ -12,6 +12,7 @@ import {
 import { allowedClasses, type StateView, type VmRecord } from '../../../state/index.ts'
 import { SETTINGS } from '../../cluster/setting/settings.ts'
 import { mayUseNetwork } from '../../networks/network/records.ts'
+import { installsGuestAgentByDefault } from '../cloud-init/index.ts'
 import { savedKeysOf } from '../ssh-key/keys.ts'
 import { newVolumesOf } from '../vm/volumes.ts'
 
@@ -140,7 +141,8 @@ function completeCloudInit(
   imageName: string | undefined,
 ): CloudInit | undefined {
   const before = stored?.cloudInit
-  const entry = findCatalogImage(findImage(state, imageName)?.spec.catalog)
+  const image = findImage(state, imageName)
+  const entry = findCatalogImage(image?.spec.catalog)
   // Catalog images have no password, so they are unusable without cloud-init.
   const isDefault = imageName !== undefined && (defaults.cloudInit || entry !== undefined)
   if (!asked && (noDefaultCloudInit || !fill('cloudInit', isDefault, true))) return undefined
@@ -148,7 +150,20 @@ function completeCloudInit(
   const saved = defaults.sshKeys.length > 0 ? defaults.sshKeys : undefined
   const keys = sshKeys.length > 0 || noSavedKeys ? sshKeys : fill('sshKeys', saved, before?.sshKeys)
   const loginUser = asked?.loginUser ?? fill('loginUser', entry?.loginUser, before?.loginUser)
-  return { sshKeys: keys ?? [], userData, ...(loginUser && { loginUser }) }
+  const installGuestAgent =
+    asked?.installGuestAgent ??
+    fill(
+      'guestAgent',
+      installsGuestAgentByDefault(state, image) || undefined,
+      before?.installGuestAgent,
+    )
+
+  return {
+    sshKeys: keys ?? [],
+    userData,
+    ...(loginUser && { loginUser }),
+    ...(installGuestAgent !== undefined && { installGuestAgent }),
+  }
 }
 
 function findImage(state: StateView, name = ''): Image | undefined {

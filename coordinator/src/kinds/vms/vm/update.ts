@@ -143,7 +143,11 @@ function changedSpec(
   const disks = spec.disks.flatMap((disk) =>
     needsNoVolume(before, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,
   )
-  const completed = { ...spec, disks }
+  // Clients that do not know this setting omit it, which must not undo an opt-out.
+  const installGuestAgent = before.spec.cloudInit?.installGuestAgent
+  const cloudInit = spec.cloudInit &&
+    installGuestAgent !== undefined && { installGuestAgent, ...spec.cloudInit }
+  const completed = { ...spec, disks, ...(cloudInit && { cloudInit }) }
   const known = new Set(before.spec.disks.map(volumeOf))
   for (const disk of completed.disks) refuseMaking(before, disk)
   checkAttachable(

@@ -547,7 +547,14 @@ export interface CloudInit {
    * Account that "keelson vm ssh" logs in to. Setting it does not create the account. Defaults to
    * that of the catalog image.
    */
-  loginUser?: string | undefined;
+  loginUser?:
+    | string
+    | undefined;
+  /**
+   * Whether vendor data installs qemu-guest-agent at the first boot. Defaults to true for a VM that
+   * is created or reinstalled from a catalog image. An update that omits it keeps the stored value.
+   */
+  installGuestAgent?: boolean | undefined;
 }
 
 /** A disk of a VM. */
@@ -869,7 +876,11 @@ export interface CreateVirtualMachineResponse {
     | PlacementReport
     | undefined;
   /** Why the new VM could not live-migrate to any other node; absent if it could. */
-  migrationWarning?: string | undefined;
+  migrationWarning?:
+    | string
+    | undefined;
+  /** Why the user data will keep the login user from being created; absent if it will not. */
+  loginWarning?: string | undefined;
 }
 
 /** A VM to import. */
@@ -938,7 +949,11 @@ export interface BatchCreateVirtualMachineResult {
     | PlacementReport
     | undefined;
   /** Why the new VM could not live-migrate to any other node; absent if it could. */
-  migrationWarning?: string | undefined;
+  migrationWarning?:
+    | string
+    | undefined;
+  /** Why the user data will keep the login user from being created; absent if it will not. */
+  loginWarning?: string | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -1894,7 +1909,7 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
 };
 
 function createBaseCloudInit(): CloudInit {
-  return { sshKeys: [], userData: "", loginUser: undefined };
+  return { sshKeys: [], userData: "", loginUser: undefined, installGuestAgent: undefined };
 }
 
 export const CloudInit: MessageFns<CloudInit> = {
@@ -1907,6 +1922,9 @@ export const CloudInit: MessageFns<CloudInit> = {
     }
     if (message.loginUser !== undefined) {
       writer.uint32(26).string(message.loginUser);
+    }
+    if (message.installGuestAgent !== undefined) {
+      writer.uint32(32).bool(message.installGuestAgent);
     }
     return writer;
   },
@@ -1948,6 +1966,14 @@ export const CloudInit: MessageFns<CloudInit> = {
             message.loginUser = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.installGuestAgent = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1977,6 +2003,11 @@ export const CloudInit: MessageFns<CloudInit> = {
         : isSet(object.login_user)
         ? globalThis.String(object.login_user)
         : undefined,
+      installGuestAgent: isSet(object.installGuestAgent)
+        ? globalThis.Boolean(object.installGuestAgent)
+        : isSet(object.install_guest_agent)
+        ? globalThis.Boolean(object.install_guest_agent)
+        : undefined,
     };
   },
 
@@ -1991,6 +2022,9 @@ export const CloudInit: MessageFns<CloudInit> = {
     if (message.loginUser !== undefined) {
       obj.loginUser = message.loginUser;
     }
+    if (message.installGuestAgent !== undefined) {
+      obj.installGuestAgent = message.installGuestAgent;
+    }
     return obj;
   },
 
@@ -2002,6 +2036,7 @@ export const CloudInit: MessageFns<CloudInit> = {
     message.sshKeys = object.sshKeys?.map((e) => e) || [];
     message.userData = object.userData ?? "";
     message.loginUser = object.loginUser ?? undefined;
+    message.installGuestAgent = object.installGuestAgent ?? undefined;
     return message;
   },
 };
@@ -4615,7 +4650,12 @@ export const CreateVirtualMachineRequest_LabelsEntry: MessageFns<CreateVirtualMa
 };
 
 function createBaseCreateVirtualMachineResponse(): CreateVirtualMachineResponse {
-  return { virtualMachine: undefined, placementReport: undefined, migrationWarning: undefined };
+  return {
+    virtualMachine: undefined,
+    placementReport: undefined,
+    migrationWarning: undefined,
+    loginWarning: undefined,
+  };
 }
 
 export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineResponse> = {
@@ -4628,6 +4668,9 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
     }
     if (message.migrationWarning !== undefined) {
       writer.uint32(26).string(message.migrationWarning);
+    }
+    if (message.loginWarning !== undefined) {
+      writer.uint32(34).string(message.loginWarning);
     }
     return writer;
   },
@@ -4669,6 +4712,14 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
             message.migrationWarning = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.loginWarning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4698,6 +4749,11 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
         : isSet(object.migration_warning)
         ? globalThis.String(object.migration_warning)
         : undefined,
+      loginWarning: isSet(object.loginWarning)
+        ? globalThis.String(object.loginWarning)
+        : isSet(object.login_warning)
+        ? globalThis.String(object.login_warning)
+        : undefined,
     };
   },
 
@@ -4711,6 +4767,9 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
     }
     if (message.migrationWarning !== undefined) {
       obj.migrationWarning = message.migrationWarning;
+    }
+    if (message.loginWarning !== undefined) {
+      obj.loginWarning = message.loginWarning;
     }
     return obj;
   },
@@ -4727,6 +4786,7 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
     message.migrationWarning = object.migrationWarning ?? undefined;
+    message.loginWarning = object.loginWarning ?? undefined;
     return message;
   },
 };
@@ -5285,7 +5345,14 @@ export const BatchCreateVirtualMachinesResponse: MessageFns<BatchCreateVirtualMa
 };
 
 function createBaseBatchCreateVirtualMachineResult(): BatchCreateVirtualMachineResult {
-  return { virtualMachine: undefined, code: 0, message: "", placementReport: undefined, migrationWarning: undefined };
+  return {
+    virtualMachine: undefined,
+    code: 0,
+    message: "",
+    placementReport: undefined,
+    migrationWarning: undefined,
+    loginWarning: undefined,
+  };
 }
 
 export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachineResult> = {
@@ -5304,6 +5371,9 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
     }
     if (message.migrationWarning !== undefined) {
       writer.uint32(42).string(message.migrationWarning);
+    }
+    if (message.loginWarning !== undefined) {
+      writer.uint32(50).string(message.loginWarning);
     }
     return writer;
   },
@@ -5361,6 +5431,14 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
             message.migrationWarning = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.loginWarning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5392,6 +5470,11 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
         : isSet(object.migration_warning)
         ? globalThis.String(object.migration_warning)
         : undefined,
+      loginWarning: isSet(object.loginWarning)
+        ? globalThis.String(object.loginWarning)
+        : isSet(object.login_warning)
+        ? globalThis.String(object.login_warning)
+        : undefined,
     };
   },
 
@@ -5412,6 +5495,9 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
     if (message.migrationWarning !== undefined) {
       obj.migrationWarning = message.migrationWarning;
     }
+    if (message.loginWarning !== undefined) {
+      obj.loginWarning = message.loginWarning;
+    }
     return obj;
   },
 
@@ -5431,6 +5517,7 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
     message.migrationWarning = object.migrationWarning ?? undefined;
+    message.loginWarning = object.loginWarning ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest'
+import { findLoginWarning } from './login-user.ts'
+
+const warningFor = (config: string, loginUser = 'debian'): string | undefined =>
+  findLoginWarning({ loginUser, userData: `#cloud-config\n${config}` })
+
+it.each([
+  'users: [{name: deploy}]',
+  'users:\r\n  - name: deploy\r\n',
+  'users: deploy, backup',
+  'users: {deploy: true}',
+  'users: []',
+  'user: deploy',
+  'user: {name: deploy}\nusers: [default]',
+])('warns that %j creates no account "debian"', (config) => {
+  expect(warningFor(config)).toMatch(/"debian".*--login-user/)
+  expect(warningFor(config, 'deploy')).toBeUndefined()
+})
+
+it.each([
+  '',
+  'packages: [nginx]',
+  'users: [default, {name: deploy}]',
+  'users: deploy, default',
+  'users: [{name: debian}]',
+  'user: {shell: /bin/zsh}\nusers: [deploy]',
+  'users: *undefined',
+  'users: &loop [*loop]',
+])('does not warn about %j', (config) => {
+  expect(warningFor(config)).toBeUndefined()
+})
