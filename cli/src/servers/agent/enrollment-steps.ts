@@ -1,6 +1,6 @@
 /** Plans and performs the steps that enroll a server over SSH. The planning is pure. */
 import type { RemoteHost } from '@keelson/shared/exec'
-import { logText, writeFiles } from '../host/index.ts'
+import { drbdShutdownOrder, logText, writeFiles } from '../host/index.ts'
 import { SETTINGS_FILE, TOKEN_FILE, UNIT_FILE } from './agent-files.ts'
 import type { Membership } from './preflight.ts'
 import type { EnrollmentSurvey } from './survey.ts'
@@ -45,8 +45,9 @@ export function stepsToJoin(
   return steps.length === 0 && agent.isRunning ? [] : [...steps, 'start']
 }
 
-/** Writes unit and settings. */
+/** Writes unit and settings, and orders DRBD's shutdown after the guests. */
 export async function writeService(host: RemoteHost, wish: DesiredInstallation): Promise<void> {
+  await drbdShutdownOrder.apply(host)
   await writeFiles(host, [
     { path: UNIT_FILE, content: wish.unit, mode: '644' },
     { path: SETTINGS_FILE, content: wish.settings, mode: '600' },

@@ -1,6 +1,7 @@
 /** Uninstalls the agent over SSH, and finds Keelson data that would be left behind. */
 import { dirname } from 'node:path'
 import type { RemoteHost } from '@keelson/shared/exec'
+import { DRBD_DROP_INS } from '../host/index.ts'
 import {
   AGENT_DATA,
   AGENT_DIRECTORY,
@@ -34,6 +35,7 @@ export async function removeAgent(host: RemoteHost): Promise<void> {
     systemctl stop keelson-watchdog 2>/dev/null
     rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_DROP_IN_DIRECTORY} /run/keelson/volumes /etc/drbd.d/keelson.res
     rm -f ${UNIT_FILE} ${SLICE_DROP_IN} ${SETTINGS_FILE} ${TOKEN_FILE} /run/keelson/machines/watchdog.json
+    rm -f ${DRBD_DROP_INS.join(' ')}
     rm -f /etc/udev/rules.d/59-keelson.rules /run/udev/rules.d/59-keelson.rules
     rmdir --ignore-fail-on-non-empty /run/keelson/machines /run/keelson /etc/keelson ${dirname(SLICE_DROP_IN)} 2>/dev/null
     # What LVM wrote down of groups whose disks are gone.

@@ -1,6 +1,7 @@
 /** What every procedure does on a server: scripts, files, packages, checks and upgrades. */
 export * from './artifact.ts'
 export * from './checks.ts'
+export * from './drbd-shutdown.ts'
 export * from './files.ts'
 export * from './next-kernel.ts'
 export * from './packages.ts'

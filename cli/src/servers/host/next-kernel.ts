@@ -4,6 +4,9 @@
  */
 import type { RemoteHost } from '@keelson/shared/exec'
 
+/** What DRBD's build needs to adapt its source to a kernel. drbd-dkms does not depend on these. */
+export const DRBD_BUILD_TOOLS: readonly string[] = ['coccinelle', 'gcc', 'libc6-dev', 'perl']
+
 /** Prints "kernel module loaded-version next-version". GRUB boots the newest kernel by default. */
 const SCRIPT = String.raw`
   export PATH="$PATH:/usr/sbin:/sbin"
@@ -23,7 +26,8 @@ export async function checkNextKernel(host: Pick<RemoteHost, 'run'>): Promise<st
     if (Number.parseInt(next, 10) >= Number.parseInt(loaded, 10)) continue
     const name = module.toUpperCase()
     const found = next === '' ? `no ${name} module` : `${name} ${next} instead of ${loaded}`
-    return `its next kernel, ${kernel}, has ${found}; install linux-headers-${kernel} and run: dkms autoinstall -k ${kernel}`
+    const packages = [`linux-headers-${kernel}`, ...(module === 'drbd' ? DRBD_BUILD_TOOLS : [])]
+    return `its next kernel, ${kernel}, has ${found}; install ${packages.join(' ')} and run: dkms autoinstall -k ${kernel}`
   }
   return ''
 }

@@ -44,6 +44,9 @@ export const serverFlags = {
     "install DRBD 9 from LINBIT's repository or the servers' APT sources, or use the kernel's 8.4",
   ),
   drbdPackage: repeated('file', 'install DRBD 9 from this .deb; may be repeated', String, FILE),
+  drbdSpaas: toggle(
+    'let DRBD builds download a kernel patch from spaas.drbd.io if Coccinelle fails',
+  ),
   clusterNetwork: valueFlag(
     'cidr',
     'subnet of the API and etcd (default: that of the SSH addresses)',

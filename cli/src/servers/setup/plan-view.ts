@@ -2,13 +2,13 @@
 import { type Column, describe, type Paint, size, type View } from '../../output/index.ts'
 import { STATE_BACKUP_DIRECTORY } from '../control-plane/index.ts'
 import { type Check, problemLines } from '../host/index.ts'
-import { LINBIT_KEY, LINBIT_URL } from './install-drbd.ts'
+import { LINBIT } from './drbd-source.ts'
 import type { SetupPlan } from './plan.ts'
 import { contentOf, type Planned } from './plan-server.ts'
 import type { ClusterPlan, DrbdSource, Uplink } from './record.ts'
 
 const DRBD_TEXTS: Readonly<Record<DrbdSource, string>> = {
-  linbit: `9, from ${LINBIT_URL} (key ${LINBIT_KEY})`,
+  linbit: `9, from ${LINBIT.url} (key ${LINBIT.key})`,
   apt: "9, from drbd-dkms in the servers' APT sources",
   package: '9, from your package files',
   installed: '9, already installed',
