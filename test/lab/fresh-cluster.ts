@@ -4,6 +4,7 @@ import { readFile, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { GiB } from './disks.ts'
 import { startLab } from './lab.ts'
+import { linbitPackage } from './linbit-packages.ts'
 import type { LabServer, ServerLab } from './server-lab.ts'
 import { startUmlLab } from './uml.ts'
 import { GATEWAY, startWorkstation, WEB_SERVER, type Workstation } from './workstation.ts'
@@ -12,8 +13,8 @@ import { GATEWAY, startWorkstation, WEB_SERVER, type Workstation } from './works
 export interface FreshCluster extends AsyncDisposable {
   readonly lab: ServerLab
   readonly workstation: Workstation
-  /** The path of a Debian package with DRBD 9. */
-  readonly drbdPackage: string
+  /** The paths of the Debian packages with the DRBD 9 module and LINBIT's tools. */
+  readonly drbdPackages: readonly string[]
   /** What `cluster init` and `node add` need in addition on these servers. */
   readonly setupFlags: string
   /** Runs the CLI on the workstation and returns its stdout. Throws if it fails. */
@@ -79,7 +80,7 @@ export async function hostKeyOf(host: LabServer): Promise<string> {
   return (await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]!
 }
 
-/** Needs LAB_DRBD9_KO. With LAB_UML, the servers run User Mode Linux and have no KVM. */
+/** Needs LAB_DRBD9_KO and LAB_DRBD_DEBS. With LAB_UML, the servers run User Mode Linux. */
 export async function startFreshCluster(name: string): Promise<FreshCluster> {
   await using stack = new AsyncDisposableStack()
   const uml = process.env.LAB_UML
@@ -99,7 +100,7 @@ export async function startFreshCluster(name: string): Promise<FreshCluster> {
   return {
     lab,
     workstation,
-    drbdPackage,
+    drbdPackages: [drbdPackage, linbitPackage('drbd-utils')],
     setupFlags: uml ? '--emulation' : '',
     async keelson(commandLine) {
       const { code, output, stdout } = await workstation.run(

@@ -8,7 +8,8 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type Containers, startContainers } from './containers.ts'
 
-const PREPARE = `
+/** Makes a running container look like a server, with /srv/mirror as its APT source. */
+export const PREPARE = `
   echo 'deb [trusted=yes] file:/srv/mirror ./' >/etc/apt/sources.list
   mkdir -p /sys/module 2>/dev/null || { [ "$(stat -fc %T /sys)" = tmpfs ]; mount -o remount,rw /sys; mkdir /sys/module; }
   mount -t tmpfs none /sys/module
@@ -27,7 +28,7 @@ const PREPARE = `
   truncate -s 1G /srv/disk && mkfs.ext4 -q /srv/disk && mount -o loop /srv/disk /mnt`
 
 /** Loop devices outlive a container. */
-const DETACH = `systemctl stop keelson-agent || true
+export const DETACH = `systemctl stop keelson-agent || true
   find /mnt -type f -exec losetup -nO NAME -j {} ';' | xargs -r losetup -d`
 
 /** Runs a build script of the checkout, and returns the path that it prints. */

@@ -12,11 +12,15 @@ const DRBD_9 = [
   'transitions',
 ].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 const DRBD_8 = ['suspend', 'unsent-writes'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
+const LINBIT_PACKAGES = ['cluster-init', 'dkms'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 
 export default defineConfig({
   test: {
     include: ['test/lab/scenarios/*.lab.ts'],
-    exclude: process.env.LAB_DRBD9_KO ? DRBD_8 : DRBD_9,
+    exclude: [
+      ...(process.env.LAB_DRBD9_KO ? DRBD_8 : DRBD_9),
+      ...(process.env.LAB_DRBD_DEBS ? [] : LINBIT_PACKAGES),
+    ],
     // Emulated processors on a busy machine: a step that hangs is found by its own bound.
     testTimeout: 1_200_000,
     hookTimeout: 1_200_000,

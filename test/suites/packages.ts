@@ -23,6 +23,7 @@ const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
 /** Tests on the Kubernetes node with real pods. */
 const PODS = ['test/kubernetes/node']
 const TENANT_CLUSTER = 'test/kubernetes/operators/tenant-cluster'
+const DKMS = 'test/lab/scenarios/dkms'
 const TALOS_GUEST = 'test/talos/guest'
 
 const COMMON_TOOLS: readonly Tool[] = [
@@ -89,6 +90,9 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['faketime', 'faketime', ['test/chaos']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],
   ['socat', 'socat', ['test/kubernetes/operators/bundles', 'test/lab/uml']],
+  ['dpkg-scanpackages', 'dpkg-dev', [DKMS]],
+  ['expect', 'expect', [DKMS]],
+  ['gpg', 'gnupg', [DKMS]],
   ['gcc', 'gcc', ['test/lab/uml']],
   ['mksquashfs', 'squashfs-tools', ['test/lab/uml']],
   ['ovs-vswitchd', 'openvswitch-switch', SWITCHES],
@@ -96,12 +100,12 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['ovn-controller', 'ovn-host', OVN],
   ['iperf3', 'iperf3', ['test/bench/networks']],
   // Guests boot with it, and have no libraries.
-  ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, 'test/lab/uml']],
+  ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, DKMS, 'test/lab/uml']],
   ['nft', 'nftables', ['test/networks']],
   ['ethtool', 'ethtool', SWITCHES],
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],
-  ['qemu-system-x86_64', 'qemu-system-x86', [...GUESTS, TALOS_GUEST]],
+  ['qemu-system-x86_64', 'qemu-system-x86', [...GUESTS, DKMS, TALOS_GUEST]],
   ['swtpm_setup', 'swtpm-tools', ['agent/src/vms']],
   ['/usr/share/OVMF', 'ovmf', GUESTS],
   ['syslinux', 'syslinux', GUESTS],

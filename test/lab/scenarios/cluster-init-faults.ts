@@ -41,6 +41,22 @@ export async function rebootInMaintenance(cluster: FreshCluster, host: LabServer
   await untilRedundant(cluster)
 }
 
+/** Runs `reboot` on the VM's node, and keeps the node off until the VM has failed over. */
+export async function rebootUnderVm(cluster: FreshCluster, writer: GuestWriter): Promise<void> {
+  const host = cluster.lab.host(await nodeOfVm(cluster))
+  await host.ok('systemctl is-active drbd-graceful-down drbd-graceful-shutdown')
+
+  await writer.verifyAcrossShutdown(async () => {
+    await host.ok('systemd-run --quiet --on-active=2 --timer-property=AccuracySec=1 reboot')
+    await until('the shutdown', () => host.pid === undefined, 500)
+  })
+  assert.notEqual(await nodeOfVm(cluster), host.name)
+
+  await host.boot()
+  await untilAllReplicas(host, 'disk:UpToDate')
+  await untilRedundant(cluster)
+}
+
 /** Moves the VM to the leader's server, cuts its power, and returns it after the failover. */
 export async function cutLeaderWithVm(
   cluster: FreshCluster,
@@ -62,15 +78,16 @@ export async function cutLeaderWithVm(
 
 /** Gives a server a new system disk, and expects its node to keep the replicas on its data disk. */
 export async function reinstallNode(
-  { drbdPackage, keelson, setupFlags, workstation }: FreshCluster,
+  { drbdPackages, keelson, setupFlags, workstation }: FreshCluster,
   host: LabServer,
 ): Promise<void> {
   const groupId = `blkid -p -o value -s UUID ${host.disk('d1')}`
+  const drbdFlags = drbdPackages.map((path) => `--drbd-package ${path}`).join(' ')
   await host.reinstall()
   await installServer(host, workstation)
   const before = await host.ok(groupId)
   await keelson(
-    `node add ssh://${host.name} --reinstalled --host-key ${await hostKeyOf(host)} --drbd-package ${drbdPackage} ${setupFlags} --yes`,
+    `node add ssh://${host.name} --reinstalled --host-key ${await hostKeyOf(host)} ${drbdFlags} ${setupFlags} --yes`,
   )
   await untilAllReplicas(host, 'disk:UpToDate')
   assert.equal(await host.ok(groupId), before)

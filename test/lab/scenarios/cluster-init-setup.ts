@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { codeBlocks } from '../../docs/markdown.ts'
 import { type FreshCluster, hostKeyOf } from '../fresh-cluster.ts'
 import { GATEWAY, WEB_SERVER } from '../workstation.ts'
+import { checkNatGuard } from './nat-guard.ts'
 
 const TUTORIAL = readFileSync(
   new URL('../../../docs/tutorial/first-cluster.md', import.meta.url),
@@ -62,7 +63,7 @@ export async function checkPreflight(cluster: FreshCluster): Promise<void> {
 
 /** Runs the tutorial's command on a terminal, and answers its questions. */
 export async function initCluster({
-  drbdPackage,
+  drbdPackages,
   keelson,
   setupFlags,
   workstation,
@@ -70,11 +71,11 @@ export async function initCluster({
   const command = `${tutorialCommand('cluster init')} ${setupFlags}`
   let tuning: Promise<string> | undefined
   const { code, output } = await workstation.run(command, {
-    answers: { 'Trust these': 'y', 'DRBD source': drbdPackage, 'Apply this plan': 'y' },
+    answers: { 'Trust these': 'y', 'DRBD source': drbdPackages.join(' '), 'Apply this plan': 'y' },
     killWhen(text) {
       // Emulated nodes miss heartbeats.
       if (text.includes('using the context'))
-        tuning ??= keelson('cluster settings set node.offline-after=90s')
+        tuning ??= keelson('cluster settings set node.offline-after=90s vm.failover-after=2m')
       return false
     },
   })
@@ -121,6 +122,19 @@ export async function checkNat({ keelson, lab }: FreshCluster): Promise<void> {
   const targets = [`${GATEWAY} 80`, ...lab.hosts.map(({ address }) => `${address} 2379`)]
   const probes = targets.map((target) => `! nc -w 10 ${target} -e true || echo ${target}`)
   assert.equal(await keelson(`vm ssh web -- '${probes.join('; ')}'`), `${GATEWAY} 80\n`)
+}
+
+/** Applies Debian's firewall on the gateway node, and returns the guest's outage in seconds. */
+export async function applyFirewall({ keelson, lab }: FreshCluster): Promise<number> {
+  const { routers } = JSON.parse(await keelson('router list -o json'))
+  const gateway = lab.host(routers[0].status.exitNode)
+
+  return await checkNatGuard({
+    inGuest: (script) => keelson(`vm ssh web -- '${script}'`),
+    onGateway: (script) => gateway.ok(script),
+    nodeAddress: gateway.address,
+    outside: `${GATEWAY} 80`,
+  })
 }
 
 /** Expects a repeated init to keep services, files and settings, and a reset to be refused. */

@@ -9,6 +9,8 @@ export interface GuestWriter extends Disposable {
   untilWriting(): Promise<void>
   /** Waits for new writes, then reads back every write that the guest has acknowledged. */
   verify(): Promise<void>
+  /** Expects the guest to shut down in order, and to come back with even its very last write. */
+  verifyAcrossShutdown(shutDown: () => Promise<void>): Promise<void>
   /** Makes a change while the guest writes, and expects no restart and no lost write. */
   keepsRunning(change: () => Promise<void>): Promise<void>
 }
@@ -18,6 +20,10 @@ const SECTORS_PER_MIB = 2_048
 const IMAGE_MIB = 32
 const PATIENCE_MS = 1_800_000
 const SSH = './keelson vm ssh web -- -oServerAliveInterval=20'
+
+/** Like a database, the guest goes on writing after the power button. It ends with this sector. */
+const LAST_SECTOR = (IMAGE_MIB + 15) * SECTORS_PER_MIB
+const SLOW_SHUTDOWN = `sleep 20; echo clean | dd of=/dev/vda seek=${LAST_SECTOR} conv=sync,fsync`
 
 /** Polls until a condition holds. */
 export async function until(
@@ -44,7 +50,7 @@ function writeFrom(first: number): string {
 }
 
 /** Starts writing, and reconnects when the guest moves or restarts. */
-export function startWriter({ workstation }: FreshCluster): GuestWriter {
+export function startWriter({ keelson, workstation }: FreshCluster): GuestWriter {
   let acknowledged = 0
   let bootId = ''
   let isStopped = false
@@ -86,6 +92,16 @@ export function startWriter({ workstation }: FreshCluster): GuestWriter {
   return {
     untilWriting,
     verify,
+    async verifyAcrossShutdown(shutDown) {
+      await untilWriting()
+      await keelson(`vm ssh web -- 'sed -i "1a ${SLOW_SHUTDOWN}" /etc/acpi/PWRF/*'`)
+
+      await shutDown()
+      await verify()
+
+      const last = await keelson(`vm ssh web -- dd if=/dev/vda skip=${LAST_SECTOR} count=1`)
+      assert.match(last, /^clean\n/)
+    },
     async keepsRunning(change) {
       await untilWriting()
       const before = bootId

@@ -9,10 +9,12 @@ import {
   cutAllPower,
   cutLeaderWithVm,
   rebootInMaintenance,
+  rebootUnderVm,
   reinstallNode,
   untilRedundant,
 } from './cluster-init-faults.ts'
 import {
+  applyFirewall,
   bridgeUplink,
   checkCluster,
   checkNat,
@@ -43,6 +45,12 @@ describe('the tutorial', SLOW, () => {
 
   it('ends with a command in the guest', () => createFirstVm(cluster))
   it('gives the guest outside access', () => checkNat(cluster))
+
+  it('keeps the guest from its node while a firewall is applied', async ({ annotate }) => {
+    const outageSeconds = await applyFirewall(cluster)
+    await annotate(`outside access returned after ${outageSeconds.toFixed(1)} s`)
+  })
+
   it('changes nothing when repeated', () => checkRepeat(cluster))
 })
 
@@ -55,6 +63,8 @@ describe('no acknowledged write is lost in', SLOW, () => {
     await untilRedundant(cluster)
   })
   afterAll(() => writer[Symbol.dispose]())
+
+  it("a plain reboot of the VM's node", () => rebootUnderVm(cluster, writer))
 
   it.each(['n1', 'n2', 'n3'])('maintenance and a reboot of %s', (name) =>
     writer.keepsRunning(() => rebootInMaintenance(cluster, cluster.lab.host(name))),

@@ -85,10 +85,17 @@
 
 - integration: Three-server setup
   suites: [cluster-init]
-  real: Debian 12, etcd, DRBD 9, LVM, OVN
+  real: Debian 12, etcd, DRBD 9 with LINBIT's tools and units, LVM, OVN
   simulated: guest image
-  versions: [drbd9, fresh/systemd]
-  leavesOut: LINBIT's repository, DKMS, Secure Boot, `sudo`, Debian 13, default timeouts
+  versions: [drbd9, linbit/drbd-utils, fresh/systemd]
+  leavesOut: "`sudo`, Debian 13, default timeouts; KVM, if the nodes run User Mode Linux"
+
+- integration: DRBD 9 through DKMS
+  suites: [dkms]
+  real: Debian 13, APT, DKMS, Coccinelle; Debian's kernel loads the result
+  simulated: package server; `uname` and `modprobe` during the setup
+  versions: [linbit/drbd-dkms, linbit/drbd-utils]
+  leavesOut: LINBIT's own server and signing key, `--drbd-spaas`, Secure Boot, a kernel upgrade
 
 # Also left out: cluster reset with --force or --wipe, and a shutdown with replicated volumes.
 - integration: Setup, upgrades
