@@ -42,8 +42,3 @@ export async function writeFiles(
   )
   await runOn(server, SCRIPT, lines.join(''))
 }
-
-/** Replaces one file that only root can read. */
-export function writeRemoteFile(host: RemoteHost, path: string, content: string): Promise<void> {
-  return writeFiles(host, [{ path, content, mode: '600' }])
-}

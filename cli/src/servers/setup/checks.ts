@@ -6,8 +6,6 @@ import type { Report } from '../host/index.ts'
 import type { ServerPlan } from './record.ts'
 import type { SurveyedServer } from './survey.ts'
 
-export type { Report }
-
 /** Lets a node without KVM run VMs. */
 export const EMULATION_LABEL = 'machine.keelson.io/emulation'
 

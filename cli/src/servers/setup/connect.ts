@@ -124,5 +124,5 @@ async function surveyServer(
 
   const name = survey.agent.node || survey.record?.server.name || nodeNameOf(survey.hostName)
   const sshAddresses = await host.addresses()
-  return { name: checkName('node', name), ssh, sshAddresses, host, survey, facts: survey }
+  return { name: checkName('node', name), ssh, sshAddresses, host, survey }
 }

@@ -41,6 +41,5 @@ export function surveyedServer(number: number, ...lines: string[]): SurveyedServ
     ssh: `ssh://root@n${number}`,
     sshAddresses: [local],
     survey,
-    facts: survey,
   }
 }

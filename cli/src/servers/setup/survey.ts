@@ -24,8 +24,6 @@ export interface SurveyedServer {
   /** The IP addresses at which SSH reaches it. */
   readonly sshAddresses: readonly string[]
   readonly survey: Survey
-  /** The same as `survey`. */
-  readonly facts: Survey
 }
 
 const FSYNC_WRITES = 20

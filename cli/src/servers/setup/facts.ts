@@ -1,2 +1,0 @@
-/** The former home of `SurveyedServer`. */
-export type { SurveyedServer } from './survey.ts'
