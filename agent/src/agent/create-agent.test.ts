@@ -135,6 +135,7 @@ describe('an agent', () => {
       'tpm',
       'machine-tuning',
       'machine-watchdog',
+      'watchdog-service',
       'backupJob',
       'wireguard',
     ]

@@ -55,7 +55,10 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
 
     // A guest that is left alone continues without a restart when quorum returns.
     const quorate = status.replicas.filter((replica) => hasQuorumAndData(state, replica))
-    if (quorate.length === 0) return 'no other node has quorum'
+    if (quorate.length === 0) {
+      const check = `keelson volume attach ${meta.name} --node ${vm.status.node} --dry-run`
+      return `no other node has quorum; reconnect its replicas, or see what is missing: ${check}`
+    }
 
     // Protocol A acknowledges writes that have not reached a peer.
     if (state.classes.get(spec.storageClass)?.spec.replication?.protocol === 'A') {
