@@ -130,6 +130,7 @@ describe('an agent', () => {
       'volumeCopy',
       'machine',
       'machine-disk-copy',
+      'machine-sparse-copy',
       'machine-move',
       'machine-pause',
       'tpm',

@@ -1,6 +1,6 @@
 /** The VM driver: runs the node's VMs with libvirt. */
 
-import { DISK_COPY_CAPABILITY, VM_TUNING } from '@keelson/shared/node-items'
+import { DISK_COPY_CAPABILITY, SPARSE_COPY_CAPABILITY, VM_TUNING } from '@keelson/shared/node-items'
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
 import { isDiskCopyStep, performDiskCopy } from './disk-copy/index.ts'
 import { inspectVm, type SharedDomainSettings, type TrackedVm, type VmStep } from './inspect.ts'
@@ -68,6 +68,7 @@ export function createVmDriver(
     capabilities: () => [
       ...(hypervisor.isAvailable ? ['machine'] : []),
       DISK_COPY_CAPABILITY,
+      ...(services.system.copyServers ? [SPARSE_COPY_CAPABILITY] : []),
       LIVE_MIGRATION_CAPABILITY,
       PAUSE_CAPABILITY,
       WATCHDOG_CAPABILITY,
@@ -110,7 +111,10 @@ export function createVmDriver(
       selfFencing.stop()
       await Promise.all([monitor.stop(), departures.stop(), arrivals.stop()])
     },
-    close: async () => libvirt.close(),
+    async close() {
+      libvirt.close()
+      await services.system.copyServers?.stopAll()
+    },
   }
 }
 

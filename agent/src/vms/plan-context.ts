@@ -4,6 +4,7 @@ import type { ItemPhase } from '@keelson/shared/model'
 import type { MigrationOrder, VmState } from '@keelson/shared/node-items'
 import type { PeerEndpoint } from '../connection/peers/index.ts'
 import type { PeerConsent } from '../reconcile/index.ts'
+import type { CopyServerState } from './copy-servers.ts'
 import type { DiskStep } from './disks.ts'
 import type { HotplugStep } from './hotplug.ts'
 import type { DomainNodeSettings, ObservedDomain } from './libvirt/index.ts'
@@ -55,11 +56,18 @@ export interface VmPlanInput {
   readonly isHeld?: boolean
   /** Differs when its TPM or UEFI has written; undefined if no volume keeps that. */
   readonly firmwareStamp?: string | undefined
+  /** Undefined unless this agent process serves a sparse copy of one of the VM's disks. */
+  readonly copyServer?: CopyServerState | undefined
 }
 
 /** A step of a live storage migration. */
 export interface DiskCopyStep {
-  readonly type: 'StartDiskCopy' | 'CompleteDiskCopy' | 'AbortDiskCopy' | 'EndDiskCopy'
+  readonly type:
+    | 'StartDiskCopy'
+    | 'CompleteDiskCopy'
+    | 'AbortDiskCopy'
+    | 'RevertDiskCopy'
+    | 'EndDiskCopy'
 }
 
 /** One idempotent change to a VM. */

@@ -43,6 +43,8 @@ export function planVm(situation: VmPlanInput): VmPlan {
 
 /** A block copy rewrites the disk in the definition, even if its migration fails afterwards. */
 function wouldStartOnOtherCopy({ disks, power }: ObservedDomain, wanted: VmSpec): boolean {
+  if (power.is === 'Off' && disks.some(({ hasOverlay }) => hasOverlay)) return true
+
   const copies = disks.map(({ device }) => basename(device)).filter(isStorageName)
   return power.is === 'Off' && copies.some((name) => !volumesOf(wanted).includes(name))
 }

@@ -12,6 +12,10 @@ export interface DiskCopyRecord {
   readonly id: string
   readonly source: string
   readonly target: string
+  /** QEMU writes the target through the agent's NBD server. */
+  readonly isSparse?: boolean
+  /** libvirt refused to take the overlay of a failed switch off the disk. */
+  readonly isStuckOnOverlay?: boolean
   /** QEMU has had the job, so its absence is a failure. */
   readonly isStarted?: boolean
   /** The agent has paused the guest for the switch. */

@@ -6,6 +6,7 @@ import {
   DISK_COPY_CAPABILITY,
   type DiskCopyStatus,
   type ItemReport,
+  SPARSE_COPY_CAPABILITY,
   VM_TUNING,
   type VmState,
   WATCHDOG_SERVICE_CAPABILITY,
@@ -116,6 +117,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     capabilities: () => [
       'machine',
       DISK_COPY_CAPABILITY,
+      SPARSE_COPY_CAPABILITY,
       LIVE_MIGRATION_CAPABILITY,
       PAUSE_CAPABILITY,
       TPM_CAPABILITY,

@@ -7,7 +7,9 @@ import { findTool } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { openBlockDevice } from '../storage/transfer/index.ts'
 import { seedPath, writeSeed } from './cloud-init/index.ts'
+import type { CopyServers } from './copy-servers.ts'
 import { removeStaleNode } from './device-node.ts'
+import { createCopyServers } from './disk-copy/servers.ts'
 import { linkDisplay } from './display-link.ts'
 import { setOomScore } from './oom.ts'
 import type { VmPlanInput } from './plan-context.ts'
@@ -34,6 +36,8 @@ export interface VmSystem {
   readonly openDevice: typeof openBlockDevice
   removeStaleNode(uid: string, link: string): Promise<void>
   removeSeed(uid: string): Promise<void>
+  /** Absent if the node cannot make sparse copies. */
+  readonly copyServers?: CopyServers
 
   createConsoleDirectory(): Promise<void>
   linkDisplay(situation: VmPlanInput): Promise<void>
@@ -71,6 +75,7 @@ export function openVmSystem({ deviceDirectory, runDirectory, sysroot }: VmDirec
       await file.close()
     },
     openDevice: openBlockDevice,
+    copyServers: createCopyServers(sysroot),
     removeStaleNode: (uid, link) => removeStaleNode(uid, link, sysroot),
     removeSeed: (uid) => rm(seedPath(deviceDirectory, `cloud-init.${uid}`), { force: true }),
 

@@ -45,6 +45,11 @@ export {
   type VmLayout,
   type VmState,
 } from './vm.ts'
-export { DISK_COPY_CAPABILITY, type DiskCopyOrder, type DiskCopyStatus } from './volume-copy.ts'
+export {
+  DISK_COPY_CAPABILITY,
+  type DiskCopyOrder,
+  type DiskCopyStatus,
+  SPARSE_COPY_CAPABILITY,
+} from './volume-copy.ts'
 export { IMPORT_CHUNK } from './volume-import.ts'
 export { mtuInsideWireguard, WIREGUARD_PORT } from './wireguard.ts'

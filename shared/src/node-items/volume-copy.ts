@@ -8,6 +8,12 @@ const storageName = text('volume name', /^[a-z\d][a-z\d._-]{0,252}$/i)
 /** Capability of agents that copy the disks of running VMs. */
 export const DISK_COPY_CAPABILITY = 'machine-disk-copy'
 
+/** Capability of agents that obey `isSparse`. */
+export const SPARSE_COPY_CAPABILITY = 'machine-sparse-copy'
+
+/** The copy fails rather than allocate more than this. Absent for no limit. */
+const limitBytes = v.optional(integer(0))
+
 /** The `diskCopy` field of a VM item: QEMU mirrors a disk to another volume. */
 export const diskCopyOrder = v.object({
   /** Name of the operation. */
@@ -21,6 +27,9 @@ export const diskCopyOrder = v.object({
    * order is gone, because only the next desired state says which copy is the volume.
    */
   isSwitching: v.boolean(),
+  /** The new target reads as zeros, and blocks of zeros must not be written to it. */
+  isSparse: v.optional(v.boolean()),
+  limitBytes,
 })
 
 /** The `diskCopy` field of a VM's status. */
@@ -40,6 +49,7 @@ export type DiskCopyStatus = Infer<typeof diskCopyStatus>
 const spec = v.object({
   sourceUid: uid,
   targetUid: uid,
+  limitBytes,
   /** 0 for no limit. */
   bytesPerSecond: integer(0),
 })

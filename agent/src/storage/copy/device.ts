@@ -2,6 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import { alignedBuffer, openBlockDevice } from '../transfer/index.ts'
+import { createSparseWriter } from './sparse-writer.ts'
 
 /** Options of `copyDevice`. */
 export interface CopyOptions {
@@ -9,6 +10,8 @@ export interface CopyOptions {
   readonly signal: AbortSignal
   /** Limits the writes. Default: 0, for no limit. */
   readonly bytesPerSecond?: number
+  /** See `SparseWriterOptions`. */
+  readonly limitBytes?: number | undefined
   readonly onProgress?: (percent: number) => void
 }
 
@@ -24,29 +27,34 @@ export function requireEqualSize(sourceBytes: number, targetBytes: number): void
 }
 
 /**
- * Writes only the chunks that differ, so a thin target stays thin and a repeated copy resumes.
+ * Writes only the blocks that differ, so a thin target stays thin and a repeated copy resumes.
  * Neither device can be mounted meanwhile. The target is durable when this returns.
  */
 export async function copyDevice(
   sourcePath: string,
   targetPath: string,
-  { bytesPerSecond = 0, clock, onProgress, signal }: CopyOptions,
+  { bytesPerSecond = 0, clock, limitBytes, onProgress, signal }: CopyOptions,
 ): Promise<void> {
   await using source = await openBlockDevice(sourcePath, 'exclusive')
   await using target = await openBlockDevice(targetPath, 'exclusive')
   const sizeBytes = await source.sizeBytes()
   requireEqualSize(sizeBytes, await target.sizeBytes())
-  const [sourceBuffer, targetBuffer] = [alignedBuffer(CHUNK_BYTES), alignedBuffer(CHUNK_BYTES)]
+
+  const writer = createSparseWriter(target, { isBlank: false, limitBytes, sizeBytes })
+  const buffer = alignedBuffer(CHUNK_BYTES)
   for (let offset = 0; offset < sizeBytes; offset += CHUNK_BYTES) {
     signal.throwIfAborted()
     onProgress?.(Math.floor((100 * offset) / sizeBytes))
-    const wanted = sourceBuffer.subarray(0, sizeBytes - offset)
-    const found = targetBuffer.subarray(0, sizeBytes - offset)
-    await Promise.all([source.read(wanted, offset), target.read(found, offset)])
-    if (wanted.equals(found)) continue
-    const pause =
-      bytesPerSecond > 0 && sleep(clock, (1_000 * wanted.length) / bytesPerSecond, signal)
-    await Promise.all([target.write(wanted, offset), pause])
+
+    const startedAt = clock.now()
+    const chunk = buffer.subarray(0, sizeBytes - offset)
+    await source.read(chunk, offset)
+    const writtenBytes = await writer.write(chunk, offset)
+
+    const allowedMs = bytesPerSecond > 0 ? (1_000 * writtenBytes) / bytesPerSecond : 0
+    const pauseMs = allowedMs - Math.max(0, clock.now() - startedAt)
+    if (pauseMs > 0) await sleep(clock, pauseMs, signal)
   }
+
   await target.flush()
 }

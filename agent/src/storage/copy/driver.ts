@@ -12,6 +12,7 @@ interface CopyStep {
   readonly source: string
   readonly target: string
   readonly bytesPerSecond: number
+  readonly limitBytes: number | undefined
 }
 
 interface Run {
@@ -32,10 +33,12 @@ export function createCopyDriver({
 }: DriverContext): ItemDriver<'volumeCopy', CopyStep> {
   const runs = new Map<string, Run>()
 
-  async function copy({ bytesPerSecond, source, target, uid }: CopyStep, run: Run): Promise<void> {
+  async function copy(step: CopyStep, run: Run): Promise<void> {
+    const { bytesPerSecond, limitBytes, source, target, uid } = step
     const options: CopyOptions = {
       bytesPerSecond,
       clock,
+      limitBytes,
       signal: AbortSignal.any([signal, run.cancel.signal]),
       onProgress(percent) {
         run.report = { ...PENDING, status: { percent } }
@@ -66,11 +69,15 @@ export function createCopyDriver({
     },
     async plan({ intent, spec, uid }) {
       if (intent === 'Absent') return { report: { ...PENDING, phase: 'Absent' } }
-      const { bytesPerSecond, sourceUid, targetUid } = decodeItem('volumeCopy', 'spec', spec)
+      const { bytesPerSecond, limitBytes, sourceUid, targetUid } = decodeItem(
+        'volumeCopy',
+        'spec',
+        spec,
+      )
       const [source, target] = [sourceUid, targetUid].map((one) => storage?.writableDevice(one))
       // After a restart, the stored order may be for a target that is the volume by now.
       if (!runs.has(uid) && source && target && cluster?.isHeard())
-        return { step: { type: 'Copy', uid, source, target, bytesPerSecond } }
+        return { step: { type: 'Copy', uid, source, target, bytesPerSecond, limitBytes } }
       return { report: runs.get(uid)?.report ?? PENDING, nextAt: clock.now() + POLL_MS }
     },
     async perform(step) {

@@ -3,6 +3,7 @@ import type { DriverModule } from '../../reconcile/index.ts'
 import { createCopyDriver } from './driver.ts'
 
 export { copyDevice, requireEqualSize } from './device.ts'
+export { createSparseWriter, type SparseWriter } from './sparse-writer.ts'
 
 /** The kind "volumeCopy". Simulated nodes have no data, so their copies end at once. */
 export const volumeCopyModule: DriverModule = {

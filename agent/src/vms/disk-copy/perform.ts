@@ -3,15 +3,14 @@
 import { join } from 'node:path'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { copyDevice, requireEqualSize } from '../../storage/copy/index.ts'
-import { openBlockDevice } from '../../storage/transfer/index.ts'
-import { removeStaleNode } from '../device-node.ts'
 import type { Libvirt } from '../libvirt/index.ts'
 import type { PerformOptions } from '../perform.ts'
 import type { DiskCopyStep, VmAction, VmPlanInput } from '../plan-context.ts'
 import type { DiskCopyRecord } from '../records.ts'
+import type { VmSystem } from '../system.ts'
+import { type BlockJobs, blockJobsOf } from './block-job.ts'
 import { findOpenDisk } from './plan.ts'
-
-const COPY_FLAGS = ['--blockdev', '--format=raw', '--reuse-external', '--transient-job']
+import { prepareSparsePivot } from './sparse-switch.ts'
 
 /** Whether `performDiskCopy` handles the step. */
 export function isDiskCopyStep(step: VmAction): step is DiskCopyStep {
@@ -22,11 +21,13 @@ export function isDiskCopyStep(step: VmAction): step is DiskCopyStep {
 export async function performDiskCopy(
   step: DiskCopyStep,
   { host, notes, seen, uid, volumes, wanted }: VmPlanInput,
-  { clock, firmware, libvirt, notebook, sysroot }: PerformOptions,
+  { clock, firmware, libvirt, notebook, system }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const { id, source, target } = notes.diskCopy ?? wanted!.diskCopy!
   const disk = findOpenDisk(seen, source)
+  const jobs = disk && blockJobsOf(libvirt, uid, disk.target, signal)
+  const servers = system.copyServers
   const isFirmware = source === wanted?.firmwareVolume
   const targetPath = join(host.deviceDirectory, target)
 
@@ -39,29 +40,52 @@ export async function performDiskCopy(
   }
 
   /** A restart of libvirtd or the agent does not end QEMU's job. */
-  async function recordFailure(error: unknown): Promise<void> {
+  function rethrowIfTransient(error: unknown): void {
     if (signal.aborted || isCode(error, 'UNAVAILABLE')) throw error
+  }
+
+  async function recordFailure(error: unknown): Promise<void> {
+    rethrowIfTransient(error)
     await record({ error: errorChain(error) })
   }
 
   async function start(): Promise<void> {
-    const sizeBytes = await writableBytes(targetPath)
+    const sizeBytes = await writableBytes(system, targetPath)
     requireEqualSize(volumes.get(source) ?? 0, sizeBytes)
-    await record({})
-    if (!isFirmware && !(notes.diskCopy && disk?.mirror)) await startJob()
+
+    // A repeated start keeps its method, because QEMU may still have the earlier job.
+    const isSparse = !isFirmware && (notes.diskCopy ?? wanted!.diskCopy!).isSparse === true
+    await record({ isSparse, isStarted: false })
+    if (!isFirmware) await startJob(isSparse)
     await record({ isStarted: true })
   }
 
-  async function startJob(): Promise<void> {
-    if (!disk)
+  async function startJob(isSparse: boolean): Promise<void> {
+    if (!jobs)
       throw new KeelsonError('FAILED_PRECONDITION', 'the VM gets this disk only at its next start')
-    await removeStaleNode(uid, targetPath, sysroot)
-    const limit = [`--bandwidth=${wanted!.diskCopy!.bytesPerSecond}`, '--bytes']
-    await libvirt.call(signal, 'blockcopy', uid, disk.target, targetPath, ...COPY_FLAGS, ...limit)
+
+    const hasEarlierJob = notes.diskCopy !== undefined && disk?.mirror !== undefined
+    if (isSparse) return startSparseJob(jobs, hasEarlierJob)
+    if (hasEarlierJob) return
+
+    await system.removeStaleNode(uid, targetPath)
+    await jobs.mirrorToDevice(targetPath, wanted!.diskCopy!.bytesPerSecond)
+  }
+
+  /** QEMU zeroes all of its target first, for which thin LVM would allocate every block. */
+  async function startSparseJob(jobs: BlockJobs, hasEarlierJob: boolean): Promise<void> {
+    // That job may fail by itself meanwhile. If it stays, libvirt refuses the new one.
+    if (hasEarlierJob) await jobs.end().catch(rethrowIfTransient)
+
+    const { bytesPerSecond, limitBytes } = wanted!.diskCopy!
+    const isNew = notes.diskCopy === undefined
+    const socket = await servers!.start(uid, { path: targetPath, isNew, limitBytes })
+    await system.removeStaleNode(uid, targetPath)
+    await jobs.mirrorToSocket(socket, bytesPerSecond)
   }
 
   async function complete(): Promise<void> {
-    if (disk) await libvirt.call(signal, 'blockjob', uid, disk.target, '--bandwidth=0')
+    if (!disk?.hasOverlay) await jobs?.unthrottle()
     if (seen?.power.is !== 'Paused') {
       await record({ isPaused: true })
       await libvirt.call(signal, 'suspend', uid)
@@ -74,16 +98,48 @@ export async function performDiskCopy(
   }
 
   async function pivot(): Promise<void> {
-    if (disk) await libvirt.call(signal, 'blockjob', uid, disk.target, '--pivot')
+    if (disk && notes.diskCopy?.isSparse) {
+      await prepareSparsePivot(
+        { uid, disk, disks: seen!.disks, targetPath, servers: servers!, libvirt, clock },
+        signal,
+      )
+    }
+
+    await jobs?.pivot()
     if (!findOpenDisk(await libvirt.look(uid, signal), target))
       throw new KeelsonError('ABORTED', 'QEMU did not switch to the new copy')
-    await using device = await openBlockDevice(targetPath, 'read')
+    await using device = await system.openDevice(targetPath, 'read')
     await device.flush()
   }
 
+  async function revert(): Promise<void> {
+    await jobs!.commitOverlay().catch(rethrowIfTransient)
+
+    // virsh can end without an error although the job has failed.
+    const reverted = findOpenDisk(await libvirt.look(uid, signal), source)
+    if (reverted?.hasOverlay) await record({ isStuckOnOverlay: true })
+  }
+
+  /** libvirt may still be adding the overlay for a call that timed out, or for a killed agent. */
+  async function hasLateOverlay(): Promise<boolean> {
+    if (!notes.diskCopy?.isSparse || !disk || seen?.power.is !== 'Paused') return false
+
+    // This changes nothing, but waits for libvirt's other work on the VM.
+    await libvirt.call(signal, 'suspend', uid)
+    return findOpenDisk(await libvirt.look(uid, signal), source)?.hasOverlay === true
+  }
+
   async function end(): Promise<void> {
+    if (await hasLateOverlay()) return
+
     const { diskCopy, ...rest } = notes
     if (diskCopy?.isPaused && seen?.power.is === 'Paused') await libvirt.call(signal, 'resume', uid)
+
+    if (diskCopy?.isSparse) {
+      await servers!.stop(uid)
+      await servers!.removeOverlay(uid)
+    }
+
     const hasMoved = wanted?.firmwareVolume === target
     await notebook.write(
       uid,
@@ -97,15 +153,17 @@ export async function performDiskCopy(
     case 'CompleteDiskCopy':
       return complete().catch(recordFailure)
     case 'AbortDiskCopy':
-      return libvirt.call(signal, 'blockjob', uid, disk!.target, '--abort')
+      return jobs!.end()
+    case 'RevertDiskCopy':
+      return revert()
     case 'EndDiskCopy':
       return end()
   }
 }
 
 /** Raises UNAVAILABLE, which is retried, while a DRBD device is missing or not yet Primary. */
-async function writableBytes(path: string): Promise<number> {
-  await using device = await openBlockDevice(path, 'write').catch((cause) => {
+async function writableBytes(system: VmSystem, path: string): Promise<number> {
+  await using device = await system.openDevice(path, 'write').catch((cause) => {
     throw new KeelsonError('UNAVAILABLE', 'waiting for the target of a storage migration', {
       cause,
     })
@@ -121,7 +179,8 @@ export async function readCopyPercent(
 ): Promise<number> {
   const disk = seen?.disks.find(({ mirror }) => mirror)
   if (!disk) return 0
-  const text = await libvirt.query(signal, ['blockjob', uid, disk.target, '--raw']).catch(() => '')
-  const [, done = 0, total = 0] = /cur=(\d+)\s+end=(\d+)/.exec(text)?.map(Number) ?? []
-  return total === 0 ? 0 : Math.floor((100 * done) / total)
+
+  const jobs = blockJobsOf(libvirt, uid, disk.target, signal)
+  const progress = await jobs.progress().catch(() => undefined)
+  return progress?.total ? Math.floor((100 * progress.done) / progress.total) : 0
 }

@@ -14,10 +14,13 @@ const DESIRED = {
 const QEMU = {
   'on old': { power: { is: 'Running' }, disks: [{ device: '/d/old' }] },
   mirrored: { power: { is: 'Running' }, disks: [{ device: '/d/old', mirror: 'Ready' }] },
+  overlay: { power: { is: 'Paused' }, disks: [{ device: '/d/old', hasOverlay: true }] },
   'on new': { power: { is: 'Paused' }, disks: [{ device: '/d/new' }] },
   off: { power: { is: 'Off' }, disks: [{ device: '/d/new' }] },
 }
 const STARTED = { isStarted: true }
+/** As a restarted agent finds it, without an NBD server. */
+const SPARSE = { isStarted: true, isSparse: true }
 const COMPLETE = { isStarted: true, isComplete: true }
 
 /** The step and the reported state. "hold" keeps the guest from starting or resuming. */
@@ -54,6 +57,14 @@ it.each([
   ['failed', 'off', COMPLETE, 'EndDiskCopy'],
   ['committed', 'on new', COMPLETE, 'EndDiskCopy'],
   ['committed', 'on old', COMPLETE, 'Abandon'],
+  ['copy', 'mirrored', SPARSE, 'StartDiskCopy Copying'],
+  ['copy', 'on old', SPARSE, 'StartDiskCopy Copying'],
+  ['switch', 'mirrored', SPARSE, 'hold Failed'],
+  ['switch', 'on old', SPARSE, 'hold Failed'],
+  ['switch', 'overlay', SPARSE, 'CompleteDiskCopy Mirrored'],
+  ['switch', 'on new', SPARSE, 'CompleteDiskCopy Mirrored'],
+  ['failed', 'overlay', SPARSE, 'RevertDiskCopy'],
+  ['failed', 'overlay', { ...SPARSE, isStuckOnOverlay: true }, 'Abandon'],
 ] as const)('desired: %s, QEMU: %s, record: %o gives %s', (desired, qemu, record, expected) => {
   expect(outcomeOf(desired, qemu, record)).toBe(expected)
 })

@@ -31,7 +31,7 @@ export function planDiskCopy(situation: VmPlanInput): VmPlan | undefined {
   const state = diskCopyStatusOf(situation)?.state
   if (!order.isSwitching) {
     if (!isOn) return undefined
-    if (!record?.isStarted && state === 'Copying')
+    if (state === 'Copying' && (!record?.isStarted || hasLostServer(situation, record)))
       return { ...RUNNING, step: { type: 'StartDiskCopy' } }
     // The attempts to resume a guest whose old pool is full would keep this from being reported.
     return state !== 'Copying' && seen.power.is === 'Paused' ? RUNNING : undefined
@@ -48,17 +48,29 @@ export function planDiskCopy(situation: VmPlanInput): VmPlan | undefined {
 }
 
 /** The order is gone, and the VM's spec names the copy that counts. */
-function planEnd({ seen, wanted }: VmPlanInput, { source, target }: DiskCopyRecord): VmPlan {
-  if (findOpenDisk(seen, source)?.mirror) return { ...RUNNING, step: { type: 'AbortDiskCopy' } }
+function planEnd({ seen, wanted }: VmPlanInput, record: DiskCopyRecord): VmPlan {
+  const { isStuckOnOverlay, source, target } = record
+  const disk = findOpenDisk(seen, source)
+  if (disk?.mirror) return { ...RUNNING, step: { type: 'AbortDiskCopy' } }
+  if (disk?.hasOverlay && !isStuckOnOverlay) return { ...RUNNING, step: { type: 'RevertDiskCopy' } }
+
   const isCommitted = wanted !== undefined && volumesOf(wanted).includes(target)
-  if (!findOpenDisk(seen, isCommitted ? source : target))
+  // The guest must never resume on an overlay, which is deleted with all that it writes there.
+  if (!disk?.hasOverlay && !findOpenDisk(seen, isCommitted ? source : target))
     return { ...RUNNING, step: { type: 'EndDiskCopy' } }
+
   const why = 'powered off, because a storage migration failed during the switch'
   return { phase: 'Pending', state: 'Stopping', message: why, step: { type: 'Abandon', why } }
 }
 
-/** The status of the ordered copy. A copy is started only once, so a failure is final. */
-export function diskCopyStatusOf({ notes, seen, wanted }: VmPlanInput): DiskCopyStatus | undefined {
+/** A restart of the agent ends the NBD server of a sparse copy, whatever QEMU's job still says. */
+function hasLostServer({ copyServer }: VmPlanInput, { isSparse }: DiskCopyRecord): boolean {
+  return isSparse === true && copyServer === undefined
+}
+
+/** The status of the ordered copy. A failure is final. */
+export function diskCopyStatusOf(situation: VmPlanInput): DiskCopyStatus | undefined {
+  const { copyServer, notes, seen, wanted } = situation
   if (!wanted?.diskCopy) return undefined
   const { id, isSwitching, source, target } = wanted.diskCopy
   const record = notes.diskCopy?.id === id ? notes.diskCopy : undefined
@@ -68,10 +80,21 @@ export function diskCopyStatusOf({ notes, seen, wanted }: VmPlanInput): DiskCopy
   if (record.isComplete) return { id, state: 'Complete', percent: 100 }
   if (record.error !== undefined) return failed(record.error)
   if (!seen || seen.power.is === 'Off') return failed('the VM has stopped')
-  const mirror = findOpenDisk(seen, source)?.mirror
-  if (mirror === 'Copying' || !record.isStarted) return { id, state: 'Copying' }
+
+  const { hasOverlay, mirror } = findOpenDisk(seen, source) ?? {}
+  if (hasOverlay || findOpenDisk(seen, target)) return { id, state: 'Mirrored', percent: 100 }
+  if (record.isStarted && copyServer?.error !== undefined)
+    return failed(`${copyServer.error}; check the free space and the disks of the new pool`)
+
+  if (mirror === 'Copying' || !record.isStarted || hasLostServer(situation, record)) {
+    // The guest would stay paused for a whole new copy.
+    return record.isSparse && isSwitching
+      ? failed('the agent restarted just before the switch; repeat the migration')
+      : { id, state: 'Copying' }
+  }
+
   // The firmware volume is small, and is copied during the pause.
-  if (mirror === 'Ready' || source === wanted.firmwareVolume || findOpenDisk(seen, target))
+  if (mirror === 'Ready' || source === wanted.firmwareVolume)
     return { id, state: 'Mirrored', percent: 100 }
   return failed('QEMU has ended the copy; check the free space and the disks of both pools')
 }

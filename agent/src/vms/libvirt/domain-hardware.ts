@@ -22,7 +22,7 @@ export function readLayout(domain: XmlElement): VmLayout {
 function keyOf(device: XmlElement, index: number): string {
   const { attributes, name } = device
   if (name === 'interface') return interfaceKey(attributeAt(device, 'mac', 'address'))
-  if (name === 'disk') return diskKey(basename(attributeAt(device, 'source', 'dev')))
+  if (name === 'disk') return diskKey(basename(readDiskDevice(device)))
   return name === 'controller' ? `${attributes.type}/${attributes.index}` : `${name}/${index}`
 }
 
@@ -35,4 +35,9 @@ export function readBinding(domain: XmlElement): VmBinding | undefined {
   )
   const isBound = cpuIds.length + numaNodes.length + devices.length > 0
   return isBound ? { cpuIds, numaNodes, devices } : undefined
+}
+
+/** The path of a disk's block device, also below the overlay of a storage migration. */
+export function readDiskDevice(disk: XmlElement): string {
+  return attributeAt(disk, 'source', 'dev') || attributeAt(disk, 'backingStore/source', 'dev')
 }

@@ -1,6 +1,6 @@
 /** Parses virsh output into the observed state of a VM. */
 import type { VmBinding, VmDiskSpec, VmLayout } from '@keelson/shared/node-items'
-import { readBinding, readLayout } from './domain-hardware.ts'
+import { readBinding, readDiskDevice, readLayout } from './domain-hardware.ts'
 import type { DomainDisk, DomainMetadata } from './domain-xml.ts'
 import { attributeAt, findAll, parseRoot, textAt, type XmlElement } from './xml.ts'
 
@@ -23,8 +23,10 @@ export interface ObservedVmDisk extends DomainDisk {
   /** As the guest sees it. */
   readonly sizeBytes: number | undefined
   readonly limits?: VmDiskSpec['limits']
-  /** The state of its block copy job, if it has one. */
+  /** The state of its block copy or commit job, if it has one. */
   readonly mirror?: 'Copying' | 'Ready' | undefined
+  /** A storage migration has put a temporary file on top of the device. */
+  readonly hasOverlay?: true | undefined
 }
 
 /** A network card. */
@@ -125,13 +127,15 @@ export function parseDomain(
     if (capacity > 0) sizes.set(stats.get(`block.${index}.name`), capacity)
   }
   const disks = findAll(live, 'devices/disk').map((disk): ObservedVmDisk => {
-    const device = attributeAt(disk, 'source', 'dev')
+    const device = readDiskDevice(disk)
     const target = attributeAt(disk, 'target', 'dev')
     const bus = attributeAt(disk, 'target', 'bus')
     const iops = Number(textAt(disk, 'iotune/total_iops_sec'))
     const bytesPerSecond = Number(textAt(disk, 'iotune/total_bytes_sec'))
     const limits = iops + bytesPerSecond > 0 ? { iops, bytesPerSecond } : undefined
-    return { device, target, bus, sizeBytes: sizes.get(target), limits, mirror: mirrorOf(disk) }
+    const hasOverlay = attributeAt(disk, 'driver', 'type') === 'qcow2' || undefined
+    const mirror = mirrorOf(disk)
+    return { device, target, bus, sizeBytes: sizes.get(target), limits, mirror, hasOverlay }
   })
   const cards = cardsOf(live)
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
@@ -156,7 +160,7 @@ export function parseDomain(
 }
 
 function mirrorOf(disk: XmlElement): ObservedVmDisk['mirror'] {
-  if (attributeAt(disk, 'mirror', 'job') !== 'copy') return undefined
+  if (attributeAt(disk, 'mirror', 'job') === '') return undefined
   return attributeAt(disk, 'mirror', 'ready') === 'yes' ? 'Ready' : 'Copying'
 }
 

@@ -1,0 +1,127 @@
+/** Writes only the blocks that change, so that zeros take no space on a thin device. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { formatSize } from '@keelson/shared/model'
+import { alignedBuffer, type BlockDevice } from '../transfer/index.ts'
+
+/** Calls may run concurrently if their ranges do not overlap. */
+export interface SparseWriter {
+  /** Returns the number of bytes that had to be written. */
+  write(data: Buffer, offsetBytes: number): Promise<number>
+  zero(offsetBytes: number, lengthBytes: number): Promise<void>
+}
+
+/** Options of `createSparseWriter`. */
+export interface SparseWriterOptions {
+  readonly sizeBytes: number
+  /** The device is known to read as zeros, which saves reading it. */
+  readonly isBlank: boolean
+  /** A write that would allocate more than this in total raises RESOURCE_EXHAUSTED. */
+  readonly limitBytes?: number | undefined
+}
+
+interface Range {
+  readonly start: number
+  end: number
+}
+
+/** The smallest chunk of an LVM thin pool. */
+const BLOCK_BYTES = 64 * 1024
+/** The unit in which the writer remembers where the device may hold data. */
+const REGION_BYTES = 2 ** 20
+
+/** Nothing else may write to the device while the writer is in use. */
+export function createSparseWriter(
+  device: Pick<BlockDevice, 'read' | 'write'>,
+  { isBlank, limitBytes = Number.POSITIVE_INFINITY, sizeBytes }: SparseWriterOptions,
+): SparseWriter {
+  const zeros = Buffer.alloc(REGION_BYTES)
+  const mayHoldData = new Uint8Array(Math.ceil(sizeBytes / REGION_BYTES)).fill(isBlank ? 0 : 1)
+  const allocatedBlocks = new Uint8Array(Math.ceil(sizeBytes / BLOCK_BYTES / 8))
+  const spareBuffers: Buffer[] = []
+  let allocatedBytes = 0
+
+  /** Counts each block once, however often it is rewritten. */
+  function allocate(offsetBytes: number): void {
+    const block = Math.floor(offsetBytes / BLOCK_BYTES)
+    const [index, bit] = [Math.floor(block / 8), 1 << (block % 8)]
+    if (allocatedBlocks[index]! & bit) return
+
+    if (allocatedBytes + BLOCK_BYTES > limitBytes) {
+      throw new KeelsonError(
+        'RESOURCE_EXHAUSTED',
+        `the copy needs more than the ${formatSize(limitBytes)} of free space that the new pool can spare`,
+      )
+    }
+    allocatedBlocks[index]! |= bit
+    allocatedBytes += BLOCK_BYTES
+  }
+
+  /** Allocates the blocks that differ, and returns them as merged ranges of the buffers. */
+  function allocateChanges(wanted: Buffer, found: Buffer, offsetBytes: number): readonly Range[] {
+    const changes: Range[] = []
+    for (const block of split(offsetBytes, wanted.length, BLOCK_BYTES)) {
+      const [start, end] = [block.start - offsetBytes, block.end - offsetBytes]
+      if (wanted.compare(found, start, end, start, end) === 0) continue
+
+      allocate(block.start)
+      const last = changes.at(-1)
+      if (last?.end === start) last.end = end
+      else changes.push({ start, end })
+    }
+    return changes
+  }
+
+  async function writeInRegion(wanted: Buffer, offsetBytes: number): Promise<number> {
+    const region = Math.floor(offsetBytes / REGION_BYTES)
+    const buffer = spareBuffers.pop() ?? alignedBuffer(REGION_BYTES)
+
+    // Zeros may be skipped only where the device has zeros: a guest can erase what was copied.
+    let found: Buffer = zeros
+    if (mayHoldData[region]) {
+      found = buffer.subarray(0, wanted.length)
+      await device.read(found, offsetBytes)
+    }
+
+    let writtenBytes = 0
+    for (const { end, start } of allocateChanges(wanted, found, offsetBytes)) {
+      // Set first, because a write that fails may have changed the device.
+      mayHoldData[region] = 1
+      writtenBytes += wanted.copy(buffer, start, start, end)
+      await device.write(buffer.subarray(start, end), offsetBytes + start)
+    }
+
+    spareBuffers.push(buffer)
+    return writtenBytes
+  }
+
+  return {
+    async write(data, offsetBytes) {
+      let writtenBytes = 0
+      for (const { end, start } of split(offsetBytes, data.length, REGION_BYTES)) {
+        const part = data.subarray(start - offsetBytes, end - offsetBytes)
+        writtenBytes += await writeInRegion(part, start)
+      }
+      return writtenBytes
+    },
+
+    async zero(offsetBytes, lengthBytes) {
+      for (const { end, start } of split(offsetBytes, lengthBytes, REGION_BYTES)) {
+        const region = Math.floor(start / REGION_BYTES)
+        if (!mayHoldData[region]) continue
+
+        await writeInRegion(zeros.subarray(0, end - start), start)
+        if (end - start === REGION_BYTES) mayHoldData[region] = 0
+      }
+    },
+  }
+}
+
+/** Splits a range at every multiple of `unitBytes`. */
+function* split(offsetBytes: number, lengthBytes: number, unitBytes: number): Generator<Range> {
+  const limit = offsetBytes + lengthBytes
+  for (let start = offsetBytes; start < limit; ) {
+    const end = Math.min(limit, start - (start % unitBytes) + unitBytes)
+    yield { start, end }
+    start = end
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * The part of the NBD protocol that the target of QEMU's mirror job needs: one export that is
+ * written, zeroed and flushed.
+ * See https://github.com/NetworkBlockDevice/nbd/blob/master/doc/proto.md.
+ */
+import type { Duplex } from 'node:stream'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { SparseWriter } from '../../storage/copy/index.ts'
+
+/** The disk that a client writes. */
+export interface NbdExport extends SparseWriter {
+  readonly sizeBytes: number
+  flush(): Promise<void>
+}
+
+interface Request {
+  readonly command: number
+  readonly cookie: Buffer
+  readonly offsetBytes: number
+  readonly lengthBytes: number
+  readonly data: Buffer
+}
+
+type ReadBytes = (lengthBytes: number) => Promise<Buffer>
+
+/** Ends with the flag for fixed newstyle negotiation. */
+const GREETING = 'NBDMAGICIHAVEOPT\x00\x01'
+const MAGIC = { optionReply: 0x3e889045565a9n, request: 0x25609513, reply: 0x67446698 }
+const OPTION_GO = 7
+const OPTION_REPLY = { ack: 1, info: 3, unsupported: 0x80000001 }
+const EXPORT_FLAG = { hasFlags: 1, flush: 4, writeZeroes: 64 }
+const COMMAND = { write: 1, disconnect: 2, flush: 3, writeZeroes: 6 }
+
+/** The protocol's default limit. */
+const MAXIMUM_PAYLOAD_BYTES = 32 * 2 ** 20
+const MAXIMUM_IN_FLIGHT = 16
+
+/**
+ * Resolves if the client disconnected in order and every request succeeded. The first error closes
+ * the connection, which fails the client's job. Either way, no write is in progress afterwards.
+ */
+export async function serveNbd(socket: Duplex, disk: NbdExport): Promise<void> {
+  const read = createReader(socket)
+  const inFlight = new Set<Promise<void>>()
+  const errors: unknown[] = []
+
+  function fail(error: unknown): void {
+    errors.push(error)
+    socket.destroy()
+  }
+
+  async function answer(request: Request): Promise<void> {
+    await execute(request, disk)
+
+    const reply = Buffer.alloc(16)
+    reply.writeUInt32BE(MAGIC.reply)
+    request.cookie.copy(reply, 8)
+    await send(socket, reply)
+  }
+
+  socket.on('error', fail)
+  try {
+    await negotiate(socket, read, disk.sizeBytes)
+
+    while (errors.length === 0) {
+      const request = await readRequest(read)
+      if (request.command === COMMAND.disconnect) break
+
+      const answered: Promise<void> = answer(request)
+        .catch(fail)
+        .finally(() => inFlight.delete(answered))
+      inFlight.add(answered)
+      if (inFlight.size >= MAXIMUM_IN_FLIGHT) await Promise.race(inFlight)
+    }
+  } catch (error) {
+    fail(error)
+  }
+
+  await Promise.all(inFlight)
+  socket.destroy()
+  if (errors.length > 0) throw errors[0]
+}
+
+/** Declines every option until the client asks for the export. */
+async function negotiate(socket: Duplex, read: ReadBytes, sizeBytes: number): Promise<void> {
+  await send(socket, Buffer.from(GREETING))
+  // None of the client's flags matters here.
+  await read(4)
+
+  for (;;) {
+    const header = await read(16)
+    const option = header.readUInt32BE(8)
+    await read(header.readUInt32BE(12))
+    if (option === OPTION_GO) break
+    await send(socket, optionReply(option, OPTION_REPLY.unsupported))
+  }
+
+  const info = Buffer.alloc(12)
+  info.writeBigUInt64BE(BigInt(sizeBytes), 2)
+  info.writeUInt16BE(EXPORT_FLAG.hasFlags | EXPORT_FLAG.flush | EXPORT_FLAG.writeZeroes, 10)
+  await send(socket, optionReply(OPTION_GO, OPTION_REPLY.info, info))
+  await send(socket, optionReply(OPTION_GO, OPTION_REPLY.ack))
+}
+
+function optionReply(option: number, type: number, data: Buffer = Buffer.alloc(0)): Buffer {
+  const header = Buffer.alloc(20)
+  header.writeBigUInt64BE(MAGIC.optionReply)
+  header.writeUInt32BE(option, 8)
+  header.writeUInt32BE(type, 12)
+  header.writeUInt32BE(data.length, 16)
+  return Buffer.concat([header, data])
+}
+
+async function readRequest(read: ReadBytes): Promise<Request> {
+  const header = await read(28)
+  if (header.readUInt32BE() !== MAGIC.request) throw protocolError('a malformed request')
+
+  const command = header.readUInt16BE(6)
+  const lengthBytes = header.readUInt32BE(24)
+  return {
+    command,
+    cookie: header.subarray(8, 16),
+    offsetBytes: Number(header.readBigUInt64BE(16)),
+    lengthBytes,
+    data: await read(command === COMMAND.write ? lengthBytes : 0),
+  }
+}
+
+function execute(request: Request, disk: NbdExport): Promise<unknown> {
+  const { command, data, lengthBytes, offsetBytes } = request
+  if (offsetBytes + lengthBytes > disk.sizeBytes) throw protocolError('a range outside the disk')
+
+  switch (command) {
+    case COMMAND.write:
+      return disk.write(data, offsetBytes)
+    case COMMAND.writeZeroes:
+      return disk.zero(offsetBytes, lengthBytes)
+    case COMMAND.flush:
+      return disk.flush()
+    default:
+      throw protocolError(`the unsupported command ${command}`)
+  }
+}
+
+function createReader(socket: Duplex): ReadBytes {
+  const chunks: AsyncIterator<Buffer> = socket[Symbol.asyncIterator]()
+  let rest: Buffer = Buffer.alloc(0)
+
+  return async (lengthBytes) => {
+    if (lengthBytes > MAXIMUM_PAYLOAD_BYTES) throw protocolError('an oversized request')
+
+    const result = Buffer.allocUnsafe(lengthBytes)
+    for (let filledBytes = 0; filledBytes < lengthBytes; ) {
+      if (rest.length === 0) {
+        const next = await chunks.next()
+        if (next.done) throw new KeelsonError('ABORTED', 'QEMU has closed the NBD connection')
+        rest = next.value
+      }
+      const copiedBytes = rest.copy(result, filledBytes)
+      rest = rest.subarray(copiedBytes)
+      filledBytes += copiedBytes
+    }
+    return result
+  }
+}
+
+/** Waits for the write, so that replies cannot pile up. The socket emits any error. */
+function send(socket: Duplex, data: Buffer): Promise<void> {
+  return new Promise((resolve) => socket.write(data, () => resolve()))
+}
+
+function protocolError(what: string): KeelsonError {
+  return new KeelsonError('INVALID_ARGUMENT', `QEMU sent ${what} over NBD`)
+}
