@@ -147,7 +147,7 @@ bench-scale: node_modules/.installed ## Benchmark 10,000 connected nodes [BENCH_
 	BENCH_ONLY=hosts node test/bench/main.ts
 
 bench-machines: node_modules/.installed ## Benchmark VM starts, disk moves and live migrations against virsh, and I/O limits [BENCH_ONLY=migration]
-	BENCH_ONLY=$${BENCH_ONLY:-machines,migration,disk-move,many-machines,limits} node test/bench/main.ts
+	BENCH_ONLY=$${BENCH_ONLY:-machines,migration,disk-move,thin-move,many-machines,limits} node test/bench/main.ts
 
 bench-kubernetes: node_modules/.installed ## Benchmark the Kubernetes layer with thousands of objects on a real API server
 	BENCH_ONLY=kubernetes,restart,orders node test/bench/main.ts

@@ -27,6 +27,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   machines: async () => (await import('./machines.ts')).benchMachines,
   'many-machines': async () => (await import('./many-machines.ts')).benchManyMachines,
   'disk-move': async () => (await import('./disk-move.ts')).benchDiskMove,
+  'thin-move': async () => (await import('../lab/bench/thin-move.ts')).benchThinMove,
   migration: async () => (await import('./migration.ts')).benchMigration,
   networks: async () => (await import('./networks.ts')).benchNetworks,
   orders: async () => (await import('./kubernetes-apps.ts')).benchOrders,

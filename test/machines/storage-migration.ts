@@ -36,13 +36,14 @@ export async function untilWriting(read: () => Promise<Buffer>): Promise<Blocks>
 
 /**
  * A wrapper of virsh. If the file `trigger` holds "before WORD" or "after WORD", it kills the agent
- * at its next command with that word, and removes the file.
+ * at its next command with that word, and removes the file. "refuse WORD" fails that command.
  */
 export function killingVirsh(trigger: string): string {
   return `#!/bin/bash
 [ $# = 3 ] || exec /usr/bin/virsh "$@"
 exec /usr/bin/virsh "$@" < <(while IFS= read -r line; do
   if [ -e ${trigger} ] && read -r when word <${trigger} && [[ $line = *"$word"* ]]; then
+    if [ $when = refuse ]; then rm ${trigger}; printf '%s\\n' "\${line/$word/--refused}"; continue; fi
     kill -STOP $PPID
     [ $when = before ] || /usr/bin/virsh "$@" "$line" >/dev/null </dev/null
     rm ${trigger}; kill -KILL $PPID; exit

@@ -28,6 +28,8 @@ export function drainView(subject: string, drain: Drain, json: unknown, dryRun: 
     human({ paint, wide }) {
       const to = describe(paint, wide)
       to.table(stepColumns, steps)
+      for (const warning of steps.flatMap((step) => step.warning ?? []))
+        to.line(`Warning: ${warning}`)
       if (blockers.length > 0)
         to.section('Cannot be moved:', (inner) => inner.table(blockerColumns, blockers))
       const what = steps.length === 0 ? 'nothing to move' : `${steps.length} to move`

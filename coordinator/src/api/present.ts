@@ -20,6 +20,7 @@ export function presentDrain({ drain, operation = '' }: DecisionOutcome, dryRun:
       subject: move.subject,
       toNode: move.toNode,
       copyBytes: int64.write(move.copiedBytes),
+      warning: move.warning,
     })),
     blockers: blockers.map((blocker) => ({ ...blocker })),
     copyBytes: int64.write(copiedBytes),

@@ -35,6 +35,7 @@ export {
   commonModel,
   compileVm,
   compileVolume,
+  copyReserveBytes,
   EMULATION_LABEL,
   modelObstacle,
   type NodeCpuInfo,
@@ -45,7 +46,9 @@ export {
   SWITCH_LABEL,
   sharedVolumeCheck,
   sharesVolume,
+  spareCopyBytes,
   staticVmRules,
+  whyCopyDoesNotFit,
   whyMtuTooLarge,
   whyUnreachable,
 } from './rules/index.ts'

@@ -60,7 +60,8 @@ export function findVolumePlaces(
   options: PlaceOptions,
 ): Omit<VolumePlacement, 'report'> & { tell(): PlacementReport } {
   const view = fleetView(state)
-  const volume = compileVolume(view, subject, demand, { replicated: options.replicated })
+  const { copyBytes, replicated } = options
+  const volume = compileVolume(view, subject, demand, { copyBytes, replicated })
   const chooser = view.chooser(volume.policy.weights)
   const { fleet } = view
   const rows = possible(volume) ? chooser.chooseVolume(volume.request, volume.seed) : null

@@ -18,6 +18,8 @@ export interface PlaceOptions {
    * placed.
    */
   readonly replicated?: boolean
+  /** Existing data that is copied to each new replica, and needs physical space. */
+  readonly copyBytes?: number | undefined
   /**
    * The original request, if the VM's demand is narrowed to nodes found earlier: tiebreakers go on
    * other nodes.

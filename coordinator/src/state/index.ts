@@ -5,6 +5,7 @@
 export * from './amounts.ts'
 export * from './boot-change.ts'
 export * from './cluster-state.ts'
+export { dataBytesOf } from './copy-bytes.ts'
 export * from './disk-import.ts'
 export * from './draft.ts'
 export * from './events.ts'

@@ -12,6 +12,7 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
+import { incomingBytesOf } from './copy-bytes.ts'
 import { createMultimap, type Multimap } from './multimap.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import { poolId, type Write } from './records.ts'
@@ -37,6 +38,8 @@ export interface PoolCandidate {
   readonly allocatedBytes: number
   /** Part of the promise that is not made yet, so that the pool's free bytes do not show it. */
   readonly unmadeBytes: number
+  /** Bytes that copies into the pool have yet to write. */
+  readonly incomingBytes: number
   readonly replicaCount: number
 }
 
@@ -79,9 +82,18 @@ export interface WritableNodeIndex extends NodeIndex {
 }
 
 /** What is added up per pool. */
-type Sums = Pick<PoolCandidate, 'promisedBytes' | 'allocatedBytes' | 'unmadeBytes' | 'replicaCount'>
+type Sums = Pick<
+  PoolCandidate,
+  'promisedBytes' | 'allocatedBytes' | 'unmadeBytes' | 'incomingBytes' | 'replicaCount'
+>
 
-const NOTHING: Sums = { promisedBytes: 0, allocatedBytes: 0, unmadeBytes: 0, replicaCount: 0 }
+const NOTHING: Sums = {
+  promisedBytes: 0,
+  allocatedBytes: 0,
+  unmadeBytes: 0,
+  incomingBytes: 0,
+  replicaCount: 0,
+}
 
 const INDEXED = ['node', 'pool', 'volume', 'virtualMachine', 'snapshot'] as const
 type IndexedKind = (typeof INDEXED)[number]
@@ -140,6 +152,7 @@ function indexOf(kept: Kept): WritableNodeIndex {
     sum.promisedBytes += sign * item.promisedBytes
     sum.allocatedBytes += sign * item.allocatedBytes
     sum.unmadeBytes += sign * item.unmadeBytes
+    sum.incomingBytes += sign * item.incomingBytes
     sum.replicaCount += sign * item.replicaCount
     if (!candidate) orphans.set(pool, sum)
   }
@@ -161,7 +174,8 @@ function indexOf(kept: Kept): WritableNodeIndex {
         const promisedBytes = volume.spec.sizeBytes
         const { allocatedBytes, sizeBytes } = replica
         const unmadeBytes = Math.max(0, promisedBytes - sizeBytes)
-        const item = { promisedBytes, allocatedBytes, unmadeBytes, replicaCount: 1 }
+        const incomingBytes = incomingBytesOf(volume, replica)
+        const item = { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes, replicaCount: 1 }
         add(poolId(replica.node, replica.pool), item, sign)
       }
       if (replica.drbdMinor !== undefined) minorsOn.update(replica.node, replica.drbdMinor, sign)
@@ -179,7 +193,7 @@ function indexOf(kept: Kept): WritableNodeIndex {
       const promisedBytes = snapshotPromise(snapshot)
       const { allocatedBytes, phase } = replica
       const unmadeBytes = phase === 'Ready' ? 0 : promisedBytes
-      const item = { promisedBytes, allocatedBytes, unmadeBytes, replicaCount: 0 }
+      const item = { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes: 0, replicaCount: 0 }
       add(poolId(replica.node, replica.pool), item, sign)
     }
   }
@@ -264,8 +278,9 @@ function indexOf(kept: Kept): WritableNodeIndex {
   }
 }
 
-function sumsOf({ allocatedBytes, promisedBytes, replicaCount, unmadeBytes }: Sums): Sums {
-  return { promisedBytes, allocatedBytes, unmadeBytes, replicaCount }
+function sumsOf(sums: Sums): Sums {
+  const { allocatedBytes, incomingBytes, promisedBytes, replicaCount, unmadeBytes } = sums
+  return { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes, replicaCount }
 }
 
 /** The pool and node fields that placement reads. */

@@ -3566,6 +3566,7 @@ const DrainStepShape: Shape = {
   subject: '',
   toNode: '',
   copyBytes: 0,
+  warning: { maybe: '' },
 }
 
 const DrainBlockerShape: Shape = {

@@ -25,6 +25,12 @@
   versions: [drbd9, lab/lvm2, lab/zfsutils-linux, machines/libvirt-daemon]
   leavesOut: Three replicas, node loss
 
+- integration: Thin storage migration
+  suites: [thin-migration]
+  real: DRBD 9, LVM, ZFS, libvirt, AppArmor
+  versions: [drbd9, lab/lvm2, lab/zfsutils-linux, machines/libvirt-daemon]
+  leavesOut: DRBD peers, LUKS, a pool that fills up
+
 - integration: Encryption
   suites: [luks-crashes, luks-pools, luks-replicated, wireguard]
   real: LUKS, Tang, WireGuard, DRBD 8.4

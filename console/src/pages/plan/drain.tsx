@@ -58,6 +58,13 @@ function Planned({ bytesPerSecond, node }: Props) {
                   Each replica is removed only after its replacement is in sync
                 </State>
               </li>
+              {steps
+                .flatMap(({ warning }) => warning ?? [])
+                .map((warning) => (
+                  <li key={warning}>
+                    <State tone="warn">{warning}</State>
+                  </li>
+                ))}
               <li>
                 <State tone={blockers.length > 0 ? 'bad' : 'ok'}>
                   {blockers.length > 0

@@ -72,7 +72,8 @@ export interface VmPlan {
 
 /** How a node gets empty. */
 export interface DrainPlan {
-  readonly moves: readonly Move[]
+  /** `warning` names the disks of a VM whose copies are not thin. */
+  readonly moves: readonly (Move & { readonly warning?: string })[]
   /** What cannot leave. */
   readonly blockers: readonly { readonly subject: string; readonly reason: string }[]
   readonly copiedBytes: number

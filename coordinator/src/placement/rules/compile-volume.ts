@@ -28,6 +28,7 @@ import {
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
+import { whyCopyDoesNotFit } from './copy-space.ts'
 import { nodeRules, selectionRules, taintPreferences } from './node-rules.ts'
 import { restrictToTenantNodes, volumeIsolation } from './tenant-rules.ts'
 
@@ -104,7 +105,7 @@ export function volumeRules(
   view: FleetView,
   { name, labels = {} }: PlacementSubject,
   asked: VolumeDemand,
-  { others, replicated = false }: CompileOptions = {},
+  { copyBytes = 0, others, replicated = false }: CompileOptions = {},
 ) {
   const demand = restrictToTenantNodes(view.state, asked)
   const wanted = withClass(view, demand)
@@ -117,6 +118,7 @@ export function volumeRules(
   const moving = [
     ...neighbours.rules.map((rule) => onPools(view, rule)),
     ...volumeIsolation(view, newcomer),
+    ...(copyBytes > 0 ? [copySpaceRule(view, policy, copyBytes)] : []),
   ]
   return { demand, moving, neighbours, policy, shared, standing, wanted }
 }
@@ -232,6 +234,10 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
     })
   }
   return found
+}
+
+function copySpaceRule({ pools }: FleetView, policy: EffectivePolicy, copyBytes: number): Rule {
+  return { name: 'copy-space', check: (row) => whyCopyDoesNotFit(pools[row]!, policy, copyBytes) }
 }
 
 /** A pool whose wear is unknown passes. */

@@ -18,6 +18,8 @@ export interface CompileOptions {
    * placed.
    */
   readonly replicated?: boolean | undefined
+  /** Existing data that is copied to each new replica, and needs physical space. */
+  readonly copyBytes?: number | undefined
 }
 
 /** What is common to compiled volumes and VMs. */

@@ -77,6 +77,7 @@ function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate 
     promisedBytes: 0,
     allocatedBytes: 0,
     unmadeBytes: 0,
+    incomingBytes: 0,
     replicaCount: 0,
   }
 }

@@ -33,7 +33,7 @@ export interface Scenario {
 
 const CAPABILITIES =
   'file,drbd,kvm,image,machine,machine-watchdog,machine-move,machine-disk-copy,' +
-  'backupJob,volumeCopy,volumeExport,volumeImport'
+  'machine-sparse-copy,backupJob,volumeCopy,volumeExport,volumeImport'
 const SNAPSHOT = 'snapshot create s --volume v'
 const ATTACH = 'volume attach v --node a'
 const MOVE = 'volume move v --from a --to d'

@@ -135,6 +135,7 @@ export const drainStepCodec = to.record<pb.DrainStep, model.DrainStep>({
   subject: to.text,
   toNode: to.text,
   copyBytes: to.int64,
+  warning: to.optional(to.text),
 })
 
 export const drainBlockerCodec = to.record<pb.DrainBlocker, model.DrainBlocker>({

@@ -244,6 +244,8 @@ export interface DrainStep {
   readonly toNode: string
   /** Bytes to copy. */
   readonly copyBytes: number
+  /** Names the disks whose copies need their full size in a thin pool. */
+  readonly warning?: string
 }
 
 /** A resource that cannot be moved off a node. */

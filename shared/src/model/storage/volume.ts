@@ -47,6 +47,8 @@ export interface Replica extends contract.Replica {
   readonly quorumHistory?: QuorumHistory
   /** The content that the node has to delete when it returns, because it missed a rollback. */
   readonly staleContentUid?: string
+  /** What the replica will take in its pool after a storage migration or a planned move. */
+  readonly expectedBytes?: number
 }
 
 /** A transfer fails when one of its nodes has been unreachable for this long. */
@@ -81,6 +83,10 @@ export interface VolumeMigration {
   readonly vmTargetNode: string
   /** 0 for no limit. */
   readonly bandwidthBytesPerSecond: number
+  /** The agent keeps zeros from reaching the target of a live copy. */
+  readonly isSparse?: boolean | undefined
+  /** The most that the copy may allocate in each pool. */
+  readonly limitBytes?: number | undefined
   /** As the node last reported. */
   readonly copyState?: 'Copying' | 'Mirrored' | 'Complete'
   readonly percent?: number

@@ -8,6 +8,7 @@ import {
   createDraft,
   createTrialState,
   type Draft,
+  dataBytesOf,
   poolId,
   type StateView,
   type Write,
@@ -229,7 +230,7 @@ function tryMove(
   emptied: DrainTarget,
   move: Move,
   isFixed = false,
-): Move | string {
+): DrainPlan['moves'][number] | string {
   const volume = move.kind === 'Replica' ? trial.volumes.get(moveSubjectName(move)) : undefined
   if (volume && isUsedOn(volume, move.fromNode))
     return `it is in use on ${move.fromNode}; detach it first`
@@ -257,7 +258,8 @@ function tryMove(
       move.copiedBytes,
     )
     trial.apply([...endsOf(draft, move), ...disks], trial.revision)
-    return { ...move, toNode, copiedBytes }
+    const warning = disks.flatMap((disk) => disk.warning ?? []).join('; ')
+    return { ...move, toNode, copiedBytes, ...(warning && { warning }) }
   }
   if (isFixed || move.toNode === '') return why
   return tryMove(trial, stamp, emptied, { ...move, toNode: '', toPool: '' })
@@ -273,9 +275,12 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
   const volume = draft.get('volume', name)
   if (!volume) return []
   const { move: made, ...status } = volume.status
+  const expectedBytes = dataBytesOf(volume)
   const replicas = status.replicas
     .filter(({ node }) => node !== made?.fromNode)
-    .map((one) => (one.node === made?.toNode ? { ...one, phase: 'Ready' as const } : one))
+    .map((one) =>
+      one.node === made?.toNode ? { ...one, phase: 'Ready' as const, expectedBytes } : one,
+    )
   const moved: Write = {
     kind: 'volume',
     id: name,

@@ -46,13 +46,16 @@ export function diskCopyOrderOf(
   for (const disk of state.virtualMachines.get(vm)?.status.disks ?? []) {
     const volume = state.volumes.get(disk.volume)
     if (volume?.status.migration?.vm !== vm || !isCopiedOn(volume, node)) continue
-    const { bandwidthBytesPerSecond, operation, stage, targetStorageName } = volume.status.migration
+    const { bandwidthBytesPerSecond, isSparse, limitBytes, operation, stage, targetStorageName } =
+      volume.status.migration
     return {
       id: operation,
       source: storageNameOf(volume),
       target: targetStorageName,
       bytesPerSecond: bandwidthBytesPerSecond,
       isSwitching: stage === 'Switching',
+      isSparse,
+      limitBytes,
     }
   }
   return undefined
@@ -85,6 +88,7 @@ export const onNodes: DirectOnNodes<'volumeCopy'> = {
     const volume = state.volumes.get(name)!
     const {
       bandwidthBytesPerSecond: bytesPerSecond,
+      limitBytes,
       operation,
       temporaryVolume,
     } = volume.status.migration!
@@ -92,7 +96,12 @@ export const onNodes: DirectOnNodes<'volumeCopy'> = {
     if (!target) return undefined
     return {
       uid: operation,
-      spec: { sourceUid: contentUidOf(volume), targetUid: contentUidOf(target), bytesPerSecond },
+      spec: {
+        sourceUid: contentUidOf(volume),
+        targetUid: contentUidOf(target),
+        bytesPerSecond,
+        limitBytes,
+      },
     }
   },
   observed(draft, { node, uid }, { message, phase, status }) {

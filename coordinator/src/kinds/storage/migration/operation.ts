@@ -37,6 +37,7 @@ import { isReplicated } from '../volume/attach.ts'
 import { withUsableReplica } from '../volume/attach-checks.ts'
 import { activeVmsOf } from './checks.ts'
 import { withSnapshotsFollowing } from './snapshots.ts'
+import { whyPoolTooFull } from './space.ts'
 import { discardTarget, findTarget, switchToTarget, withMigration } from './switch.ts'
 
 /** The delay of a quorum failover, which the migration must not prolong. */
@@ -131,7 +132,8 @@ function whyTargetFailed(draft: Draft, volume: Volume): string | undefined {
   const target = findTarget(draft, volume)
   if (!target || dataReplicas(target).length < target.spec.replicas) return 'a new replica was lost'
   const failed = dataReplicas(target).find(({ phase }) => phase === 'Failed')
-  return failed && `the new replica on ${failed.node} failed: ${failed.message}`
+  if (failed) return `the new replica on ${failed.node} failed: ${failed.message}`
+  return whyPoolTooFull(draft.state, volume, target)
 }
 
 function whyUserChanged(draft: Draft, volume: Volume): string | undefined {

@@ -36,12 +36,14 @@ import { isReplicated } from '../volume/attach.ts'
 import { requireDisklessSupport } from '../volume/attach-checks.ts'
 import { type Copier, findCopier, requireEqualSizes } from './checks.ts'
 import { describeLeftSnapshots } from './snapshots.ts'
+import { type CopySpace, planCopySpace, withExpectedBytes } from './space.ts'
 import { type MigrationRequest, placeTarget, targetSpec } from './target.ts'
 
 /** A migration that is possible. */
 export interface MigrationPlan extends Copier {
   /** The volume with its new spec and replicas. */
   readonly migrated: Volume
+  readonly space: CopySpace
 }
 
 /** The outcome's notes describe the change, and then what it costs. */
@@ -77,6 +79,7 @@ export function decideMigrateVolume(
   const draft = createDraft(state, stamp)
   const operation = beginMigration(draft, volume, plan, command)
   const notes = [draft.get('operation', operation)!.message, ...left]
+  if (plan.space.warning) notes.push(plan.space.warning)
   if (isEncryptedAtRest(state, volume) && !isEncryptedAtRest(state, migrated))
     notes.push('the volume will no longer be encrypted')
   return draft.decision({ name, operation, notes })
@@ -160,14 +163,17 @@ export function planMigration(
   const migrated = withStatus({ ...volume, spec }, { replicas, attachments: undefined })
   if (!replicas.some((one) => isDiskful(one) && one.node === copier.node))
     requireDisklessSupport(state, migrated, copier.node)
-  return { ...copier, migrated }
+
+  const space = planCopySpace(state, volume, migrated, copier)
+  const reserved = withExpectedBytes(replicas, space.neededBytes)
+  return { ...copier, migrated: withStatus(migrated, { replicas: reserved }), space }
 }
 
 /** Creates the temporary volume, which belongs to no tenant, and returns the operation's name. */
 export function beginMigration(
   draft: Draft,
   volume: Volume,
-  { migrated, ...copier }: MigrationPlan,
+  { migrated, space, ...copier }: MigrationPlan,
   { bandwidthBytesPerSecond = 0 }: Pick<MigrationRequest, 'bandwidthBytesPerSecond'>,
 ): string {
   const { stamp, state } = draft
@@ -204,6 +210,8 @@ export function beginMigration(
         spec,
         bandwidthBytesPerSecond,
         vmTargetNode,
+        ...(space.isSparse && { isSparse: true }),
+        ...(space.limitBytes !== undefined && { limitBytes: space.limitBytes }),
       },
     }),
   )

@@ -54,6 +54,7 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
     },
     {
       contentUid: contentUidOf(target),
+      replicas: target.status.replicas.map(({ expectedBytes: _, ...replica }) => replica),
       filesystem: status.filesystem,
       resyncPriority: status.resyncPriority,
       temporaryFor: undefined,

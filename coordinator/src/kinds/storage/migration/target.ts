@@ -3,7 +3,7 @@
 import { isCode } from '@keelson/shared/errors'
 import type { Replica, Volume, VolumeSpec } from '@keelson/shared/model'
 import { demandOfVolume, placeTiebreaker, placeVolume } from '../../../placement/index.ts'
-import type { StateView } from '../../../state/index.ts'
+import { dataBytesOf, type StateView } from '../../../state/index.ts'
 import { type CommandOf, notPlaceable } from '../../common/index.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import {
@@ -19,6 +19,7 @@ import { placeAddedReplica } from '../replica/move-target.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { checkVolumeNames, completeVolumeSpec } from '../replica/volume-record.ts'
 import { isReplicated } from '../volume/attach.ts'
+import { withExpectedBytes } from './space.ts'
 
 /** A request to migrate a volume. */
 export type MigrationRequest = Omit<CommandOf<'MigrateVolume'>, 'type'>
@@ -75,14 +76,18 @@ export function placeTarget(
   // A DRBD volume stays one, because its snapshots contain DRBD's metadata.
   const replicated =
     spec.replicas > 1 || first !== copyNode || isReplicated(volume) || alwaysReplicates(state, spec)
+  const copyBytes = dataBytesOf(volume)
   const { places, report } = placeVolume(
     state,
     { ...meta, uid: stamp.uid },
     { ...demand, replicas: 1, replicaRules: [], rules: { ...demand.rules, nodes: [first] } },
-    { explain: dryRun, replicated },
+    { explain: dryRun, replicated, copyBytes },
   )
   if (places.length === 0) throw notPlaceable(report)
-  let replicas: readonly Replica[] = newReplicas(state, places, '', replicated)
+  let replicas: readonly Replica[] = withExpectedBytes(
+    newReplicas(state, places, '', replicated),
+    copyBytes,
+  )
 
   function placeNext(node = ''): PoolLocation {
     const partial: Volume = { meta, spec: wanted, status: { ...volume.status, replicas } }

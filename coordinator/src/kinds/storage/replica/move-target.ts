@@ -16,7 +16,12 @@ import {
   placeVolume,
   type VolumePlacement,
 } from '../../../placement/index.ts'
-import { replicationProblem, replicationProfileOf, type StateView } from '../../../state/index.ts'
+import {
+  dataBytesOf,
+  replicationProblem,
+  replicationProfileOf,
+  type StateView,
+} from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { notPlaceable, refuseInvalid } from '../../common/refuse.ts'
@@ -253,7 +258,7 @@ function placeAmong(
       replicaRules: [],
       rules: { ...rules, nodes },
     },
-    { explain: dryRun },
+    { explain: dryRun, copyBytes: dataBytesOf(volume) },
   )
 }
 

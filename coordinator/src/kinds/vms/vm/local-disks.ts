@@ -70,19 +70,22 @@ function planDiskMove(
   })
 }
 
+/** A volume's record after its move, with a warning if the copy is not thin. */
+export type DiskMove = Write & { readonly warning: string | undefined }
+
 /** The local volumes as they would be on the node. Raises the refusal of any of them. */
 export function planDiskMoves(
   state: StateView,
   stamp: Stamp,
   vm: VirtualMachine,
   toNode: string,
-): readonly Write[] {
+): readonly DiskMove[] {
   const trial = createTrialState(state)
   return localVolumesOf(state, vm).map((volume) => {
-    const { migrated } = planDiskMove(trial, stamp, volume, toNode)
+    const { migrated, space } = planDiskMove(trial, stamp, volume, toNode)
     const write: Write = { kind: 'volume', id: volume.meta.name, value: migrated }
     trial.apply([write], state.revision)
-    return write
+    return { ...write, warning: space.warning }
   })
 }
 

@@ -28,6 +28,7 @@ import { recordPlacementWarnings } from '../../common/warn.ts'
 import { detachFrom } from '../../storage/volume/attach.ts'
 import { failoverDelayMs } from './failover-delay.ts'
 import {
+  type DiskMove,
   describeSnapshotsLeftBy,
   localVolumesOf,
   planDiskMoves,
@@ -118,7 +119,7 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
 interface StartedMigration {
   readonly operation?: string
   readonly report: PlacementReport
-  /** The snapshots that cannot follow the VM's disks. */
+  /** The snapshots that cannot follow the VM's disks, and the copies that are not thin. */
   readonly notes?: readonly string[]
 }
 
@@ -160,15 +161,16 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
     const problem = unfit.get(placement.node)
     if (problem !== undefined)
       refuseVm(asked.name, `cannot be migrated live to ${placement.node}: ${problem}`)
-    let notes: readonly string[]
+    let moves: readonly DiskMove[]
     try {
-      notes = describeSnapshotsLeftBy(state, planDiskMoves(state, stamp, vm, placement.node))
+      moves = planDiskMoves(state, stamp, vm, placement.node)
     } catch (error) {
       if (!(error instanceof KeelsonError) || toNode !== '' || attempt === TARGET_ATTEMPTS)
         throw error
       unfit.set(placement.node, error.message)
       continue
     }
+    const notes = describeSnapshotsLeftBy(state, moves)
     if (notes.length > 0 && !asked.leaveSnapshots)
       refuseVm(
         asked.name,
@@ -176,7 +178,8 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
         `fix: keelson vm move ${asked.name} --with-local-disks --leave-snapshots`,
       )
     const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond } }
-    return { ...startMigration(draft, withDisks, placement), notes }
+    const warnings = moves.flatMap(({ warning }) => warning ?? [])
+    return { ...startMigration(draft, withDisks, placement), notes: [...notes, ...warnings] }
   }
 }
 

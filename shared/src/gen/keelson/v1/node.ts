@@ -599,6 +599,8 @@ export interface DrainStep {
   toNode: string;
   /** Bytes to copy. */
   copyBytes: bigint;
+  /** Names the disks whose copies need their full size in a thin pool. */
+  warning?: string | undefined;
 }
 
 /** A resource that cannot be moved off a node. */
@@ -4165,7 +4167,7 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
 };
 
 function createBaseDrainStep(): DrainStep {
-  return { subject: "", toNode: "", copyBytes: 0n };
+  return { subject: "", toNode: "", copyBytes: 0n, warning: undefined };
 }
 
 export const DrainStep: MessageFns<DrainStep> = {
@@ -4181,6 +4183,9 @@ export const DrainStep: MessageFns<DrainStep> = {
         throw new globalThis.Error("value provided for field message.copyBytes of type uint64 too large");
       }
       writer.uint32(24).uint64(message.copyBytes);
+    }
+    if (message.warning !== undefined) {
+      writer.uint32(34).string(message.warning);
     }
     return writer;
   },
@@ -4222,6 +4227,14 @@ export const DrainStep: MessageFns<DrainStep> = {
             message.copyBytes = reader.uint64() as bigint;
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4247,6 +4260,7 @@ export const DrainStep: MessageFns<DrainStep> = {
         : isSet(object.copy_bytes)
         ? BigInt(object.copy_bytes)
         : 0n,
+      warning: isSet(object.warning) ? globalThis.String(object.warning) : undefined,
     };
   },
 
@@ -4261,6 +4275,9 @@ export const DrainStep: MessageFns<DrainStep> = {
     if (message.copyBytes !== 0n) {
       obj.copyBytes = message.copyBytes.toString();
     }
+    if (message.warning !== undefined) {
+      obj.warning = message.warning;
+    }
     return obj;
   },
 
@@ -4272,6 +4289,7 @@ export const DrainStep: MessageFns<DrainStep> = {
     message.subject = object.subject ?? "";
     message.toNode = object.toNode ?? "";
     message.copyBytes = (object.copyBytes !== undefined && object.copyBytes !== null) ? BigInt(object.copyBytes) : 0n;
+    message.warning = object.warning ?? undefined;
     return message;
   },
 };

@@ -1,6 +1,6 @@
 /** Decides whether a new volume can be assumed to read as zeros. */
 import { isDiskful, type Volume } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../../state/index.ts'
+import { poolId, type StateView } from '../../state/index.ts'
 
 /**
  * Whether every replica starts as zeros, whichever agent created it. Agents up to 0.3.0 did not

@@ -1,0 +1,157 @@
+/** Copies of existing data need physical space, whatever a thin pool may overcommit. */
+import type { StoragePool } from '@keelson/shared/model'
+import { SPARSE_COPY_CAPABILITY } from '@keelson/shared/node-items'
+import { describe, expect, it } from 'vitest'
+import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
+import { diskCopyOrderOf } from './on-nodes.ts'
+
+const GIB = 2 ** 30
+const X_TO_Q = { volume: 'x', pool: 'q' }
+const Y_TO_Q = { volume: 'y', pool: 'q' }
+const VMS = ['vm create x --volumes x', 'vm create y --volumes y']
+const NOT_THIN = /is not thin, and needs its full 30 GiB physically free: the agent on a is too old/
+
+/**
+ * The volumes x and y in a/p have 10 GiB of data in 30 GiB each. Of the other pools, only `target`
+ * has more free space than its reserve of 5 GiB.
+ */
+async function prepare(target: string, freeGib: number, vms = VMS): Promise<ModelCluster> {
+  const others = [...'bcdef']
+  const cluster = await prepareCluster({
+    layout: 'unreplicated',
+    prepare: [
+      'volume delete v',
+      ...others.map((node) => `node cordon ${node}`),
+      'volume create x --size 30GiB',
+      'volume create y --size 30GiB',
+      ...others.map((node) => `node uncordon ${node}`),
+      'pool a q LVM_THIN 100GiB',
+      ...vms,
+    ],
+  })
+  const { state } = cluster
+
+  for (const id of ['x', 'y']) {
+    const volume = state.volumes.get(id)!
+    const replicas = volume.status.replicas.map((one) => ({ ...one, allocatedBytes: 10 * GIB }))
+    const value = { ...volume, status: { ...volume.status, replicas } }
+    state.apply([{ kind: 'volume', id, value }], state.revision + 1)
+  }
+  for (const id of state.pools.sortedIds()) {
+    setPool(cluster, id, { freeBytes: (id === target ? freeGib : 5) * GIB })
+  }
+  return cluster
+}
+
+function setPool(
+  { state }: ModelCluster,
+  id: string,
+  status: Partial<StoragePool['status']>,
+): void {
+  const pool = state.pools.get(id)!
+  const spec = { ...pool.spec, overcommitPercent: 1_000 }
+  const value = { ...pool, spec, status: { ...pool.status, ...status } }
+  state.apply([{ kind: 'pool', id, value }], state.revision + 1)
+}
+
+function downgradeAgent({ state }: ModelCluster): void {
+  const node = state.nodes.get('a')!
+  const capabilities = node.status.capabilities.filter((one) => one !== SPARSE_COPY_CAPABILITY)
+  const value = { ...node, status: { ...node.status, capabilities } }
+  state.apply([{ kind: 'node', id: 'a', value }], state.revision + 1)
+}
+
+function runUntilCopying(cluster: ModelCluster): void {
+  for (const _ of cluster.steps()) {
+    if (cluster.state.volumes.get('x')!.status.migration?.stage === 'Copying') return
+  }
+}
+
+describe.each([
+  ['a live migration', VMS, 'MigrateVolume', { nodes: ['b'] }],
+  ['an offline migration', [], 'MigrateVolume', { nodes: ['b'] }],
+  ['a replica move', [], 'MoveReplica', { fromNode: 'a', toNode: 'b', toPool: '' }],
+] as const)('%s', (_, vms, type, request) => {
+  it('is refused if the data would use the reserve of the pool', async () => {
+    const { attempt } = await prepare('b/p', 14, [...vms])
+
+    expect(JSON.stringify(attempt(type, { ...request, volume: 'x' }))).toContain(
+      'the copy needs 10 GiB; 14 GiB are physically free, of which 5 GiB must stay free',
+    )
+  })
+
+  it('reserves the space for its data until it ends', async () => {
+    const { attempt, run, settle, state } = await prepare('b/p', 20, [...vms])
+    run(type, 'x', { ...request, volume: 'x' })
+
+    const refusal = attempt(type, { ...request, volume: 'y' })
+    expect(JSON.stringify(refusal)).toContain('other copies need 10 GiB')
+
+    settle()
+    expect(state.nodeIndex.candidate('b/p')).toMatchObject({ incomingBytes: 0, replicaCount: 1 })
+  })
+})
+
+it.each([[VMS], [[]]])('a drain plans only the copies that fit together, with %j', async (vms) => {
+  const { run } = await prepare('b/p', 20, vms)
+  const { drain } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
+
+  expect(drain?.moves).toMatchObject([{ toNode: 'b' }])
+  expect(drain?.blockers.map(({ subject }) => subject)).toContain('volume/y')
+})
+
+it('orders a sparse copy that is limited to the spare space', async () => {
+  const cluster = await prepare('a/q', 20)
+  expect(cluster.run('MigrateVolume', 'x', X_TO_Q).notes).toEqual(['live copy from a/p to a/q'])
+  runUntilCopying(cluster)
+
+  const order = diskCopyOrderOf(cluster.state, 'x', 'a')
+  expect(order).toMatchObject({ isSparse: true, limitBytes: 15 * GIB })
+})
+
+it('gives way when other volumes fill the pool meanwhile', async () => {
+  const cluster = await prepare('a/q', 20)
+  const { operation = '' } = cluster.run('MigrateVolume', 'x', X_TO_Q)
+  runUntilCopying(cluster)
+
+  setPool(cluster, 'a/q', { freeBytes: 4 * GIB })
+  cluster.settle()
+
+  expect(cluster.state.operations.get(operation)?.message).toMatch(/only 4 GiB .* stays on a\/p/)
+  expect(cluster.state.nodeIndex.candidate('a/q')?.replicaCount).toBe(0)
+})
+
+it('skips no zeros in a pool that would show old data instead', async () => {
+  const cluster = await prepare('a/q', 90, [VMS[0]!])
+  setPool(cluster, 'a/q', { unzeroed: true })
+
+  expect(cluster.attempt('MigrateVolume', Y_TO_Q)?.details[0]).toContain('lvchange --zero y')
+  expect(cluster.run('MigrateVolume', 'x', X_TO_Q).notes?.[1]).toContain('is not thin')
+  expect(cluster.state.volumes.get('x')!.status.migration?.isSparse).toBeUndefined()
+})
+
+describe('an agent without sparse copies', () => {
+  it('needs and reserves the full size, as the dry run says', async () => {
+    const cluster = await prepare('a/q', 60)
+    downgradeAgent(cluster)
+
+    const { notes } = cluster.run('MigrateVolume', 'x', { ...X_TO_Q, dryRun: true })
+    expect(notes?.[1]).toMatch(NOT_THIN)
+
+    cluster.run('MigrateVolume', 'x', X_TO_Q)
+    const refusal = cluster.attempt('MigrateVolume', Y_TO_Q)
+    expect(refusal?.message).toMatch(/the copy needs 30 GiB.* other copies need 30 GiB/)
+    expect(refusal?.details[0]).toMatch(NOT_THIN)
+  })
+
+  it('is named in the dry runs of a VM migration and a drain', async () => {
+    const cluster = await prepare('b/p', 60)
+    downgradeAgent(cluster)
+
+    const move = { name: 'x', toNode: 'b', withLocalDisks: true, dryRun: true }
+    expect(cluster.run('MoveVirtualMachine', 'x', move).notes?.[0]).toMatch(NOT_THIN)
+
+    const { drain } = cluster.run('DrainNode', 'a', { node: 'a', concurrency: 0, dryRun: true })
+    expect(drain?.moves).toMatchObject([{ warning: expect.stringMatching(NOT_THIN) }])
+  })
+})

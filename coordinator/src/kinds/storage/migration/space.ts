@@ -1,0 +1,159 @@
+/** Decides whether a storage migration stays thin, and keeps it from filling its target pools. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { formatSize, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { SPARSE_COPY_CAPABILITY } from '@keelson/shared/node-items'
+import {
+  copyReserveBytes,
+  type EffectivePolicy,
+  effectivePolicy,
+  spareCopyBytes,
+  whyCopyDoesNotFit,
+} from '../../../placement/index.ts'
+import { dataBytesOf, type PoolCandidate, poolId, type StateView } from '../../../state/index.ts'
+import { refuseVolume } from '../../common/refuse.ts'
+import { readsAsZeros } from '../../common/zeroing.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { isReplicated } from '../volume/attach.ts'
+import type { Copier } from './checks.ts'
+
+/** How a copy uses its thin target pools. */
+export interface CopySpace {
+  /** What it is expected to take in each of them. */
+  readonly neededBytes: number
+  readonly isSparse?: boolean
+  readonly limitBytes?: number | undefined
+  /** Tells the user if the copy is not thin, and why. */
+  readonly warning?: string
+}
+
+/** `migrated` is the volume with its new replicas. Raises RESOURCE_EXHAUSTED if it does not fit. */
+export function planCopySpace(
+  state: StateView,
+  volume: Volume,
+  migrated: Volume,
+  copier: Copier,
+): CopySpace {
+  const { meta, spec } = migrated
+  const pools = thinPoolsOf(state, migrated)
+  if (pools.length === 0) return { neededBytes: spec.sizeBytes }
+  if (copier.vm === undefined) requireZeroing(volume, pools)
+
+  const needsSparseCopy =
+    copier.vm !== undefined && !isThinWithQemu(state, volume, migrated, copier.vm)
+  const obstacle = needsSparseCopy ? whyNotSparse(state, migrated, copier.node) : undefined
+  const neededBytes = obstacle ? spec.sizeBytes : dataBytesOf(volume)
+  const warning =
+    obstacle &&
+    `the copy of volume "${meta.name}" is not thin, and needs its full ${formatSize(neededBytes)} physically free: ${obstacle}`
+
+  const policy = policyOf(state, migrated)
+  for (const pool of pools) {
+    const why = whyCopyDoesNotFit(pool, policy, neededBytes)
+    if (why === null) continue
+
+    const remedy = 'free space in the pool, extend it, or choose another one'
+    throw new KeelsonError(
+      'RESOURCE_EXHAUSTED',
+      `volume "${meta.name}" does not fit in pool ${nameOf(pool)}: ${why}`,
+      { reason: 'not-placeable', details: warning ? [warning, remedy] : [remedy] },
+    )
+  }
+
+  if (warning) return { neededBytes, warning }
+  return { neededBytes, isSparse: needsSparseCopy, limitBytes: limitOf(pools, policy) }
+}
+
+/** Reserves physical space for a copy to these replicas. */
+export function withExpectedBytes(
+  replicas: readonly Replica[],
+  expectedBytes: number,
+): readonly Replica[] {
+  return replicas.map((replica) => (isDiskful(replica) ? { ...replica, expectedBytes } : replica))
+}
+
+/** Why a running copy must give way: other volumes can use up the space that it counted on. */
+export function whyPoolTooFull(
+  state: StateView,
+  volume: Volume,
+  target: Volume,
+): string | undefined {
+  const { copyState = 'Copying', spec, stage } = volume.status.migration!
+  // The data is there already, and a failure during the switch could cost the guest a restart.
+  if (stage === 'Switching' || copyState === 'Complete') return undefined
+
+  const policy = policyOf(state, { ...volume, spec })
+  const full = thinPoolsOf(state, target).find(
+    (one) => one.pool.status.phase === 'Ready' && one.freeBytes < copyReserveBytes(one, policy),
+  )
+  return (
+    full &&
+    `pool ${nameOf(full)} has only ${formatSize(full.freeBytes)} of free space left, which its other volumes need`
+  )
+}
+
+/**
+ * QEMU punches holes in a file by itself, and then switches with a shorter pause. It looks for
+ * zeros only on writable disks, and obeys no limit, so the source must predict the size well.
+ */
+function isThinWithQemu(state: StateView, volume: Volume, migrated: Volume, vm: string): boolean {
+  const pools = [...poolsOf(state, volume), ...poolsOf(state, migrated)]
+  const { spec, status } = state.virtualMachines.get(vm)!
+  const name = status.disks.find((disk) => disk.volume === volume.meta.name)?.name
+  const isReadOnly = spec.disks.some((disk) => disk.name === name && disk.readOnly)
+
+  return (
+    !isReadOnly &&
+    !isReplicated(migrated) &&
+    pools.every(({ pool }) => pool.spec.kind === 'FILE_THIN')
+  )
+}
+
+function whyNotSparse(state: StateView, migrated: Volume, node: string): string | undefined {
+  if (!state.nodes.get(node)?.status.capabilities.includes(SPARSE_COPY_CAPABILITY)) {
+    return `the agent on ${node} is too old; upgrade it, or stop the VM first`
+  }
+  if (!readsAsZeros(state, migrated)) {
+    return 'a new replica is on thick LVM, or in a thin pool that does not zero new blocks'
+  }
+  return undefined
+}
+
+/** An offline copy always skips zeros, where a partly written chunk would then show old data. */
+function requireZeroing(volume: Volume, pools: readonly PoolCandidate[]): void {
+  const unzeroed = pools.find(({ pool }) => pool.status.unzeroed)
+  if (!unzeroed) return
+
+  const { node, path } = unzeroed.pool.spec
+  refuseVolume(
+    volume,
+    `cannot be copied to pool ${nameOf(unzeroed)}, which does not zero new blocks`,
+    `on ${node}, run: lvchange --zero y ${path}`,
+  )
+}
+
+/** Data can outgrow its estimate, as when it leaves a compressed pool. */
+function limitOf(pools: readonly PoolCandidate[], policy: EffectivePolicy): number | undefined {
+  // The agent counts uncompressed bytes, which say little about the space used on ZFS.
+  const uncompressed = pools.filter(({ pool }) => pool.spec.kind !== 'ZFS_THIN')
+  if (uncompressed.length === 0) return undefined
+
+  return Math.min(...uncompressed.map((pool) => spareCopyBytes(pool, policy)))
+}
+
+function poolsOf(state: StateView, volume: Volume): readonly PoolCandidate[] {
+  return dataReplicas(volume).flatMap(
+    ({ node, pool }) => state.nodeIndex.candidate(poolId(node, pool)) ?? [],
+  )
+}
+
+function thinPoolsOf(state: StateView, volume: Volume): readonly PoolCandidate[] {
+  return poolsOf(state, volume).filter(({ thin }) => thin)
+}
+
+function policyOf(state: StateView, { meta, spec }: Volume): EffectivePolicy {
+  return effectivePolicy(state, { storageClass: spec.storageClass, tenant: meta.tenant ?? '' })
+}
+
+function nameOf({ pool }: PoolCandidate): string {
+  return poolId(pool.spec.node, pool.meta.name)
+}
