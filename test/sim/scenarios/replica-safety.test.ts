@@ -192,3 +192,33 @@ it.each(['own', 'other'])("starts a VM after a shutdown without its %s replica's
     await until(() => statusOf(scenario, 'web-root').phase === 'Ready')
   }),
 )
+
+it('restarts a VM after a power cut once the node of its other replica is fenced', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, isWriting, run, until, wait } = scenario
+    await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+    const own = await createVm('web', 2)
+    const missing = dataNodes(scenario, 'web-root').find((node) => node !== own)!
+
+    faults.powerOff(missing)
+    const powerOn = faults.powerOff(own)
+    await wait(10_000)
+    powerOn()
+    await wait(30_000)
+    expect(isWriting('web')).toBe(false)
+
+    await run('ConfirmNodeOff', { node: missing, why: '' })
+    await until(() => isWriting('web'))
+  }))
+
+it('needs --force for the last of three replicas, because the others could return with quorum', () =>
+  runScenario({}, async ({ attempt, createVolume, faults, run, wait }) => {
+    await createVolume('v', { replicas: 3 })
+    for (const node of ['n2', 'n3']) faults.powerOff(node)
+    await wait(30_000)
+    for (const node of ['n2', 'n3']) await run('ConfirmNodeOff', { node, why: '' })
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n1' })
+
+    expect(refusal?.details.join()).toContain('--force')
+  }))

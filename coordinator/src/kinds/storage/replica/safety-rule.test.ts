@@ -228,3 +228,38 @@ it('does not heal from a rebooted replica that reaches only a diskless primary',
   await loseA(cluster)
   expect(heal(cluster)).toBeUndefined()
 })
+
+it("takes no proof from a peer whose report may be older than the writer's last write", async () => {
+  const cluster = await attachedOnA()
+  await cluster.script('volume move v --from a --to d')
+  report(cluster, 'bcd')
+
+  // The primary writes alone. The reports of b, which was cut off too, arrive late.
+  report(cluster, 'd', { without: 'ab', quorum: false })
+  report(cluster, 'dc', { without: 'a' })
+  report(cluster, 'b', { without: 'a', isFirst: true })
+  await loseA(cluster)
+  await cluster.script('node confirm-off a')
+
+  await expect(cluster.script('volume attach v --node d')).rejects.toThrow('may be outdated')
+})
+
+it('keeps the source of a move while it is online and reports unsent blocks', async () => {
+  const cluster = await attachedOnA()
+  await cluster.script('volume move v --from a --to d')
+  report(cluster, 'bcd')
+  report(cluster, 'bcd', { without: 'a' })
+  await cluster.script('volume detach v')
+  report(cluster, 'a', { apart: new Map([...'bcd'].map((node) => [node, 4096])), quorum: false })
+  report(cluster, 'bcd', { without: 'a' })
+
+  const { meta } = cluster.state.runningOperations()[0]!
+  cluster.run('AdvanceOperation', '', { name: meta.name })
+  const source = cluster.state.volumes.get('v')!.status.replicas.find(({ node }) => node === 'a')
+  expect(source?.phase).toBe('Ready')
+
+  // The quorum has every acknowledged write, so the volume stays usable.
+  await cluster.script('volume attach v --node b')
+  cluster.settle()
+  expect(cluster.state.operations.get(meta.name)?.phase).toBe('Succeeded')
+})

@@ -3,7 +3,7 @@
  * it.
  */
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { needsQuorum, type StateView } from '../../../state/index.ts'
+import { isMajority, needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { isConnected, isQuorate } from '../replica/connections.ts'
@@ -18,6 +18,15 @@ export function lacksQuorumOn(state: StateView, volume: Volume, node: string): b
   const own = volume.status.replicas.find((one) => one.node === node)
   if (own && isDiskful(own)) return hasNone(own)
   return dataReplicas(volume).every((one) => hasNone(one) || !isOnline(state, one.node))
+}
+
+/** Whether the node has an attachment that DRBD will not promote unless quorum is overridden. */
+export function awaitsQuorumOverride(state: StateView, volume: Volume, node: string): boolean {
+  const attachment = volume.status.attachments?.find((one) => one.node === node)
+  const own = dataReplicas(volume).find((one) => one.node === node)
+  if (!attachment || attachment.overridesQuorum) return false
+
+  return own?.replication?.role === 'Secondary' && lacksQuorumOn(state, volume, node)
 }
 
 /**
@@ -46,8 +55,10 @@ export function requireQuorumOverride(
   if (force && !isPrimary) return
 
   // Quorum guards against stale data and a second writer. After a clean shutdown, the coordinator
-  // can rule out the first, and fencing rules out the second.
-  if (!isPrimary && missing.length > 0 && replicasNewerThan(state, volume, own).length === 0) {
+  // can rule out the first, and fencing rules out the second, unless the fenced nodes could return
+  // with a quorum of their own.
+  const isTie = missing.length > 0 && !isMajority(missing.length, copies.length)
+  if (!isPrimary && isTie && replicasNewerThan(state, volume, own).length === 0) {
     const unfenced = missing.find((one) => !isConfirmedOff(state, volume, one.node))?.node
     if (unfenced === undefined) return
 

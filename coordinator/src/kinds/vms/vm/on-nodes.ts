@@ -7,6 +7,7 @@ import { isShutDown } from '../../common/lookup.ts'
 import type { Report, TrackedOnNodes } from '../../common/on-nodes.ts'
 import { diskCopyOrderOf, recordCopyStatus } from '../../storage/migration/on-nodes.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
+import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
 import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { shouldGuestRun, vmSpec } from './desired-item.ts'
@@ -136,6 +137,8 @@ export function volumesToAttach(
   return vm.status.disks.flatMap(({ volume }) => {
     const record = state.volumes.get(volume)
     if (!record || !isReplicated(record)) return []
-    return record.status.attachments?.some((one) => one.node === node) ? [] : volume
+
+    const isAttached = record.status.attachments?.some((one) => one.node === node)
+    return isAttached && !awaitsQuorumOverride(state, record, node) ? [] : volume
   })
 }
