@@ -222,3 +222,23 @@ it('needs --force for the last of three replicas, because the others could retur
 
     expect(refusal?.details.join()).toContain('--force')
   }))
+
+it('does not override quorum on the word of a restored cluster state', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, faults, run, wait, world } = scenario
+    const [a, b] = await createPair(scenario)
+    await wait(1_000)
+    const backup = world.disk.clone()
+
+    const powerOn = faults.powerOff(b)
+    await run('AttachVolume', { ...ATTACH, node: a })
+    await untilWritten(scenario)
+    faults.powerOff(a)
+    faults.restore(backup)
+    powerOn()
+    await wait(60_000)
+    await run('ConfirmNodeOff', { node: a, why: '' })
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: b })
+    expect(refusal?.details.join()).toContain('--force')
+  }))

@@ -54,11 +54,8 @@ export function requireQuorumOverride(
   const isPrimary = own.replication?.role === 'Primary'
   if (force && !isPrimary) return
 
-  // Quorum guards against stale data and a second writer. After a clean shutdown, the coordinator
-  // can rule out the first, and fencing rules out the second, unless the fenced nodes could return
-  // with a quorum of their own.
-  const isTie = missing.length > 0 && !isMajority(missing.length, copies.length)
-  if (!isPrimary && isTie && replicasNewerThan(state, volume, own).length === 0) {
+  // Quorum guards against stale data and a second writer. Fencing rules out the second.
+  if (!isPrimary && needsOnlyFencing(state, volume, own, missing)) {
     const unfenced = missing.find((one) => !isConfirmedOff(state, volume, one.node))?.node
     if (unfenced === undefined) return
 
@@ -73,4 +70,19 @@ export function requireQuorumOverride(
     `bring ${nodes} back online`,
     `if that is impossible, continue with the data on ${node}, which may lack recent writes: ${detach}keelson volume attach ${name} --node ${node} --force`,
   )
+}
+
+function needsOnlyFencing(
+  state: StateView,
+  volume: Volume,
+  own: Replica,
+  missing: readonly Replica[],
+): boolean {
+  // A majority could return with a quorum of its own.
+  if (missing.length === 0 || isMajority(missing.length, dataReplicas(volume).length)) return false
+
+  // A restored cluster state does not know what such a node has written since the backup.
+  if (missing.some(({ node }) => state.table('node').get(node)?.awaitsReport)) return false
+
+  return replicasNewerThan(state, volume, own).length === 0
 }
