@@ -7,7 +7,9 @@ import {
   contentUidOf,
   countedReplicas,
   isDiskful,
+  isLinked,
   type Operation,
+  type PeerState,
   subjectName,
   type Volume,
 } from '@keelson/shared/model'
@@ -73,8 +75,11 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
   const trusted = replicas.filter((one) => !one.quorumHistory && one.node !== discardingNode)
   if (!trusted.some(({ node }) => survivors.includes(node))) return true
   const { replication } = { ...own, ...own.lastWords }
+  // DRBD has no event for a write, so a report need not count those since the link broke.
+  const isLeftBehind = (peer: PeerState): boolean =>
+    peer.outOfSyncBytes > 0 || (replication?.role === 'Primary' && !isLinked(peer))
   const hasUnsentWrites = survivors.every((node) =>
-    replication?.peers.some((peer) => peer.node === node && peer.outOfSyncBytes > 0),
+    replication?.peers.some((peer) => peer.node === node && isLeftBehind(peer)),
   )
   // Without quorum, writes are acknowledged although no peer has them.
   if (hasUnsentWrites && replication?.disk === 'UpToDate' && replication.quorum !== false)
@@ -91,7 +96,19 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
     voters.length > 2 &&
     voters.every(({ node }) => known.includes(node)) &&
     replicas.some((one) => survivors.includes(one.node) && one.replication?.quorum)
-  return !!wasInUse && !isOutvoted && !dead.isConfirmedOff
+  return !!wasInUse && !isOutvoted && !dead.isConfirmedOff && explainsWait(world, volume, dead)
+}
+
+/** Waiting for a node that may still write is acceptable only if the volume names the remedy. */
+function explainsWait(world: World, { meta, status }: Volume, dead: DeadNode): boolean {
+  const remedies = world
+    .state()!
+    .runningOperations()
+    .filter(({ subject }) => subject === `volume/${meta.name}`)
+    .map(({ waiting }) => waiting?.remedy ?? '')
+
+  const texts = [...remedies, ...status.conditions.map(({ message }) => message)]
+  return texts.some((text) => text.includes(`confirm-off ${dead.name}`))
 }
 
 function upToDateNodes({ hosts }: World, volume: Volume): string[] {

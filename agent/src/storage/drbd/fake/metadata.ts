@@ -27,7 +27,7 @@ export interface FakeMetadata {
   newestWrite: number
   /** By node. */
   readonly dirt: Map<string, DirtyBlocks>
-  /** Nodes whose data counts toward quorum, because they have connected before. */
+  /** Nodes with data that have connected before. */
   readonly seen: Set<string>
   /** Nodes known to have marked their own data as outdated. */
   readonly outdated: Set<string>

@@ -19,7 +19,7 @@ import {
   type Member,
   type ReplicaGroup,
 } from './replica-group.ts'
-import { nodePairKey, removeMember, settleReplicaGroup } from './settle.ts'
+import { nodePairKey, removeMember, settleReplicaGroup, settleWrites } from './settle.ts'
 import { write } from './writes.ts'
 
 /** Settings of a network. */
@@ -168,7 +168,7 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
     async write(uid, offset, text) {
       const primary = primaryOf(uid)
       const group = getReplicaGroup(fabric, uid)
-      await write(fabric, group, { primary, offset, text }, () => settleReplicaGroup(fabric, group))
+      await write(fabric, group, { primary, offset, text }, () => settleWrites(fabric, group))
     },
     read(uid, offset) {
       const member = primaryOf(uid)
@@ -208,7 +208,7 @@ function deviceOf(fabric: Fabric, group: ReplicaGroup, member: Member): FakeDrbd
     async write(offset, text) {
       if (!isWritable()) throw new KeelsonError('UNAVAILABLE', 'input/output error')
       const item = { primary: member, offset, text }
-      await write(fabric, group, item, () => settleReplicaGroup(fabric, group))
+      await write(fabric, group, item, () => settleWrites(fabric, group))
     },
     setOpen(isOpen) {
       member.open = isOpen

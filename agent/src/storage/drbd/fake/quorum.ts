@@ -15,12 +15,17 @@ import {
 /** Recomputes quorum on every node. Diskless nodes go last, because they follow their peers. */
 export function updateQuorum(group: ReplicaGroup): void {
   const members = [...group.members.values()]
-  for (const member of members) if (member.volume) member.quorum = hasQuorum(group, member)
-  for (const member of members) if (!member.volume) member.quorum = hasQuorum(group, member)
+  for (const member of members) if (member.volume) vote(group, member)
+  for (const member of members) if (!member.volume) vote(group, member)
   for (const member of members) {
     const reachable = [...reachableFrom(group, member)]
     member.reachable = new Set(reachable.map(nodeOf))
   }
+}
+
+function vote(group: ReplicaGroup, member: Member): void {
+  member.wonVote = hasQuorum(group, member)
+  member.quorum = member.wonVote || !member.config.replication.quorum
 }
 
 /** How a node counts the members of a resource, itself included. */
@@ -39,7 +44,6 @@ interface Votes {
 const majorityOf = (count: number): number => Math.floor(count / 2) + 1
 
 function hasQuorum(group: ReplicaGroup, member: Member): boolean {
-  if (!member.config.replication.quorum) return true
   const peers = connectedTo(group, member)
   if (!member.volume && peers.some((peer) => peer.quorum && isUpToDate(peer))) return true
   const { present, outdated, departed, unknown, diskless, missingDiskless } = countVotes(
@@ -53,7 +57,7 @@ function hasQuorum(group: ReplicaGroup, member: Member): boolean {
   if (present >= majorityOf(voters)) return true
   // A tiebreaker keeps quorum but never grants it: a rebooted node may have missed writes.
   const isTie = voters > 0 && present * 2 === voters
-  return isTie && member.quorum && diskless > missingDiskless
+  return isTie && member.wonVote && diskless > missingDiskless
 }
 
 function countVotes(member: Member, peers: readonly Member[]): Votes {
@@ -71,7 +75,6 @@ function countVotes(member: Member, peers: readonly Member[]): Votes {
   for (const { node, role } of member.config.replication.peers) {
     if (role !== 'Diskful') votes[connected.has(node) ? 'diskless' : 'missingDiskless']++
     else if (connected.has(node)) votes.present++
-    else if (data && !data.seen.has(node)) continue
     else if (data?.outdated.has(node)) votes.outdated++
     else if (member.quorum && !member.reachable.has(node)) votes.departed++
     else votes.unknown++

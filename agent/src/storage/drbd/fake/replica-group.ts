@@ -63,7 +63,12 @@ export interface Member {
   open: boolean
   /** It was demoted while open, and fails all I/O until it is closed. */
   failsIo: boolean
+  /** As enforced and reported: always true while quorum is turned off. */
   quorum: boolean
+  /** The result of the last vote, which DRBD also counts while quorum is turned off. */
+  wonVote: boolean
+  /** The data generations that a diskless node has seen superseded. */
+  readonly superseded: Set<string>
   /** Nodes that were reachable, directly or through others, after the last change. */
   reachable: ReadonlySet<string>
   lease: Lease | undefined

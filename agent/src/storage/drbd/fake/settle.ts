@@ -49,11 +49,42 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
       if (!linkBetween(group, member, nodeOf(other)) && mayConnect(fabric, group, member, other))
         beginLink(fabric, group, member, other)
   })
+  for (const member of members) if (!member.volume) outdateOlderPeers(group, member)
   updateQuorum(group)
   while (advanceResyncs(fabric, group, again) || advanceWrites(fabric, group, again));
   noteRecovered(group)
   for (const { kernel } of members) tell(fabric, kernel)
   if (members.length === 0) fabric.groups.delete(group.uid)
+}
+
+/** The same after a write. Most writes change no state, and DRBD has no event for them. */
+export function settleWrites(fabric: Fabric, group: ReplicaGroup): void {
+  const dataStates = (): string =>
+    [...group.members.values()]
+      .map(attachedMetadataOf)
+      .map((data) => data && data.state + data.generation)
+      .join()
+
+  const before = dataStates()
+  advanceWrites(fabric, group, () => settleWrites(fabric, group))
+
+  const isResyncing = [...group.links].some(({ sync }) => sync)
+  const mustResend = [...group.writes].some(({ sent }) => !sent)
+  if (isResyncing || mustResend || dataStates() !== before) settleReplicaGroup(fabric, group)
+}
+
+/** A diskless primary does not accept data that is older than what it has already exposed. */
+function outdateOlderPeers(group: ReplicaGroup, member: Member): void {
+  const peers = connectedTo(group, member)
+    .filter(isUpToDate)
+    .map((peer) => attachedMetadataOf(peer)!)
+
+  for (const { ancestors } of peers) {
+    for (const generation of ancestors) member.superseded.add(generation)
+  }
+  for (const data of peers) {
+    if (member.primary && member.superseded.has(data.generation)) data.state = 'Outdated'
+  }
 }
 
 /** Events reach the agent a moment later, several at once. */

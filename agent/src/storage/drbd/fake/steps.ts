@@ -140,6 +140,8 @@ function configure(place: FakeResourceContext): boolean {
       primary: false,
       open: false,
       quorum: false,
+      wonVote: false,
+      superseded: new Set(),
       syncPaused: false,
       standAlone: new Set(),
       discard: new Set(),
@@ -162,6 +164,7 @@ function configure(place: FakeResourceContext): boolean {
   }
   member.config = config
   forgetPeers(member)
+  trackNewPeers(member)
   if (fabric.profile.kind !== 'Full') partFromFormerPeer(place, member)
   settleReplicaGroup(fabric, group)
   const { peers, twoPrimariesUntil = 0 } = config.replication
@@ -186,6 +189,23 @@ function forgetPeers(member: Member): void {
     if (data && !nodes.has(node)) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
   for (const known of [data?.seen, data?.outdated, member.missed, member.standAlone])
     for (const node of [...(known ?? [])]) if (!nodes.has(node)) known?.delete(node)
+}
+
+/**
+ * DRBD marks every write in its unused bitmap slots too. A peer that got its data from a third node
+ * therefore also receives what was written here before this node knew of it.
+ */
+function trackNewPeers(member: Member): void {
+  const data = attachedMetadataOf(member)
+  if (!data || data.generation === '') return
+
+  for (const { node, role } of member.config.replication.peers) {
+    if (role !== 'Diskful') data.seen.delete(node)
+    if (role !== 'Diskful' || data.seen.has(node)) continue
+
+    const { blocks } = dirtyBlocksFor(data, node)
+    for (const offset of member.volume!.content.keys()) blocks.add(offset)
+  }
 }
 
 /** The driver starts a data generation when the one peer of 8.4 changes, for a full resync. */

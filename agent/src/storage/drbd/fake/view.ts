@@ -2,7 +2,7 @@
 import type { DesiredPeer } from '@keelson/shared/model'
 import type { KernelPeer, KernelResource } from '../kernel/index.ts'
 import { connectedPeers } from '../render.ts'
-import { dirtyBlockBytes } from './metadata.ts'
+import { BLOCK_BYTES, dirtyBlockBytes } from './metadata.ts'
 import {
   attachedMetadataOf,
   type Fabric,
@@ -83,9 +83,16 @@ function viewPeer(
       ...(peer.syncPaused ? ['peer'] : []),
       ...(link.sync && !link.sync.running ? ['dependency'] : []),
     ],
-    outOfSyncBytes: member.volume && peer.volume ? outOfSyncBytes(fabric, link) : 0,
+    outOfSyncBytes: member.volume && peer.volume ? markedBytes(fabric, group, link) : 0,
     inFlight: sent.length,
   }
+}
+
+/** DRBD does not count a write as out of sync while it is in flight. */
+function markedBytes(fabric: Fabric, group: ReplicaGroup, link: Link): number {
+  const inFlight = [...group.writes].filter(({ sent }) => link.ends.every((end) => sent?.has(end)))
+  const inFlightBytes = link.sync ? 0 : inFlight.length * BLOCK_BYTES
+  return Math.max(0, outOfSyncBytes(fabric, link) - inFlightBytes)
 }
 
 function replicationOf({ sync, verify, ends }: Link, member: Member): string {
