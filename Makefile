@@ -7,7 +7,7 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators release-check test-status check fmt gen reference freeze pictures golden sim model operation-matrix bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators release-check test-status check fmt gen reference freeze pictures golden sim sim-mutants model operation-matrix bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -120,6 +120,9 @@ sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [
 
 model: node_modules/.installed ## Check the replica safety rule with the Spin model checker [PARTITIONS=2]
 	vitest run --reporter=verbose test/model
+
+sim-mutants: node_modules/.installed ## Plant safety bugs that the simulation must find [SEEDS=count] [ONLY=pattern]
+	node --max-semi-space-size=64 test/sim/mutants/main.ts --seeds $(SEEDS) --only "$(ONLY)"
 
 operation-matrix: node_modules/.installed ## Lose each node at every step of every operation
 	OPERATION_MATRIX=full vitest run coordinator/src/kinds/cluster/operation/node-loss.test.ts

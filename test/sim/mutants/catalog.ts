@@ -1,0 +1,62 @@
+/** The product's safety guards, and the bugs that result from disabling them. */
+
+/** A declared function, which need not be exported. */
+interface Guard {
+  readonly file: string
+  /** What it returns when it has no objection. */
+  readonly permit: unknown
+}
+
+const coordinator = (path: string, permit?: unknown): Guard => ({
+  file: `coordinator/src/kinds/${path}.ts`,
+  permit,
+})
+const agent = (path: string, permit?: unknown): Guard => ({ file: `agent/src/${path}.ts`, permit })
+
+/** The guards by function name. */
+export const GUARDS = {
+  whyNotRemovable: coordinator('storage/replica/removal'),
+  whyLastCurrent: coordinator('storage/replica/removal'),
+  whyNeededForRedundancy: coordinator('storage/replica/removal'),
+  holdsLastSnapshot: coordinator('storage/replica/removal', false),
+  whyMembershipFrozen: coordinator('storage/replica/membership'),
+  requireCurrentReplica: coordinator('storage/replica/membership'),
+  replicasNewerThan: coordinator('storage/replica/newer-data', []),
+  keepsUpWith: coordinator('storage/replica/current-replicas', true),
+  hasReleased: coordinator('storage/replica/possible-writers', true),
+  isTransferred: coordinator('storage/replica/transfer', true),
+  isConfirmedOff: coordinator('storage/replica/unreachable-node', true),
+  requireUnused: coordinator('storage/volume/exclusive-access', []),
+  areWritesReplicated: coordinator('storage/volume/exclusive-access', true),
+  requireDualPrimarySafe: coordinator('storage/volume/attach-checks'),
+  requireQuorumOverride: coordinator('storage/volume/attach-quorum'),
+  isLastCopy: coordinator('cluster/node/remove-lost', false),
+  refuseStillReplicating: coordinator('cluster/node/still-running'),
+  holds: coordinator('vms/vm/live-migration', false),
+  whyNoQuorumFailover: coordinator('vms/vm/quorum-failover'),
+  failoverDelayMs: coordinator('vms/vm/failover-delay', 0),
+  isProtected: { file: 'coordinator/src/nodes/dispatch/held-deletions.ts', permit: false },
+  startWatchdog: agent('vms/watchdog/watchdog', { isFenced: () => false, stop: () => undefined }),
+  planWait: agent('vms/plan-fencing'),
+  hasMigratedAway: agent('vms/migration/plan', true),
+} satisfies Record<string, Guard>
+
+/** The name of a guard. */
+export type GuardName = keyof typeof GUARDS
+
+/** The guards that each bug disables. */
+export const MUTANTS: Readonly<Record<string, readonly GuardName[]>> = {
+  'remove the last up-to-date replica': ['whyNotRemovable'],
+  'ignore missed writes': ['replicasNewerThan'],
+  'attach beside an unfenced writer': ['requireUnused'],
+  'start a VM before the old node releases it': ['holds'],
+  'fail over without the delay': ['failoverDelayMs'],
+  'take every offline node for powered off': ['isConfirmedOff'],
+  'accept a replicating node as dead': ['refuseStillReplicating'],
+  'end an offline move before its transfer': ['isTransferred'],
+  'assume that an offline writer lacks quorum': ['areWritesReplicated'],
+  'delete a lost node without consent': ['isLastCopy'],
+  'never self-fence': ['startWatchdog'],
+  'forget a writer at its detach': ['hasReleased'],
+  'change voters beside a stale replica': ['whyMembershipFrozen', 'requireCurrentReplica'],
+}
