@@ -21,4 +21,16 @@ export async function runUntilIdle(
     idleMs = revision !== undefined && revision === world.state()?.revision ? idleMs + STEP_MS : 0
     if (idleMs >= IDLE_MS && !world.waitsInFull && problems().length === 0) return
   }
+
+  // A queue of large resyncs can outlast the limit although nothing hangs.
+  for (let extraMs = 0; extraMs < limitMs; extraMs += IDLE_MS) {
+    if (!isResyncing(world) || problems().length === 0) return
+    await world.clock.run(IDLE_MS)
+  }
+}
+
+function isResyncing({ hosts }: World): boolean {
+  return hosts
+    .flatMap(({ replicated }) => replicated.list())
+    .some(({ peers }) => peers.some(({ replication }) => replication === 'SyncTarget'))
 }
