@@ -2,7 +2,9 @@
 import { contentUidOf, isDiskful, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import { checkMoments, lacksOnlyNodes } from '../checks.ts'
 import { volumesOn } from '../devices.ts'
+import type { SimulatedHost } from '../host.ts'
 import { missingWrites } from '../journal.ts'
+import { copiesOf } from '../safety.ts'
 import type { Run } from './run.ts'
 
 /** Each VM whose disks are usable without the broken node must run, and no status may lie. */
@@ -26,8 +28,13 @@ export function checkMajority(run: Run, broken: string): string[] {
 /** Asks the kernels, because the coordinator's opinion is what is being tested. */
 function hasQuorumWithout({ world }: Run, volume: Volume | undefined, broken: string): boolean {
   const uid = volume && contentUidOf(volume)
+  const history = world.journal.find(uid ?? '')
+  const hasAllWrites = (host: SimulatedHost): boolean =>
+    !history ||
+    copiesOf(history, [host]).some(({ content }) => missingWrites(history, content).length === 0)
+
   const resources = world.hosts
-    .filter(({ name }) => name !== broken)
+    .filter((host) => host.name !== broken && hasAllWrites(host))
     .flatMap(({ replicated }) => replicated.list().filter((resource) => resource.uid === uid))
 
   // DRBD also reports quorum when it is turned off, as it is with fewer than three voters.

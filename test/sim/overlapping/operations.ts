@@ -143,11 +143,6 @@ export const OPERATIONS: Readonly<Record<OperationKind, Action>> = {
 export const COMMANDS = {
   maintenance: (run, { node }) => drain(run, node, { maintenanceSeconds: 0 }),
   removeReplica: ({ admin }, { node, volume }) => admin.send('RemoveReplica', { volume, node }),
-  async cancel({ admin, world }) {
-    const running = world.state()?.runningOperations() ?? []
-    if (running.length === 0) return
-    await admin.send('CancelOperation', { name: pick(world.rng, running).meta.name })
-  },
   async stopAndStart(run, { vm }) {
     const update = { name: vm, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
     for (const runPolicy of ['Halted', 'Always'] as const) {
@@ -168,6 +163,16 @@ export async function reattach(run: Run): Promise<void> {
   await (attachment && world.rng.next() < 0.5
     ? admin.send('DetachVolume', { volume, node: attachment.node })
     : admin.send('AttachVolume', { volume, node: anyNode(run), sharedMs: 0, force: false }))
+}
+
+/** Cancels some operation a moment later, at whatever step it has reached. */
+export async function cancelOperation(run: Run): Promise<void> {
+  const { admin, world } = run
+  await pause(run, SHORT_MS / 2)
+
+  const running = world.state()?.runningOperations() ?? []
+  if (running.length === 0) return
+  await admin.send('CancelOperation', { name: pick(world.rng, running).meta.name })
 }
 
 /** Undefined while there is no coordinator, or if the chosen volume is gone. */

@@ -6,7 +6,7 @@ import type { Verdict } from '../simulate.ts'
 import { deleteDestroyedNode, deleteVolumes, detachVolumes, finishTransfers } from './cleanup.ts'
 import { FAULTS } from './faults.ts'
 import { checkMajority, checkRepaired } from './liveness.ts'
-import { COMMANDS, OPERATIONS, pickSubject, reattach } from './operations.ts'
+import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
 import { anyNode, drawSubset, pause, pick, type Run } from './run.ts'
 
 const ACTIONS = { ...OPERATIONS, ...COMMANDS }
@@ -73,7 +73,7 @@ async function runPhases(run: Run, faultMs: number, end: AbortController): Promi
   await complete(actors)
 
   // One node keeps its faults and gets another, which parts it from its peers.
-  const broken = run.destroyedNode ?? busyNode(run)
+  const broken = run.destroyedNode ?? run.guestsOf(pick(rng, run.vms))[0] ?? busyNode(run)
   pick(rng, [faults.powerOff, faults.isolate, faults.cutReplication])(broken)
   faults.repair((nodes) => !nodes.includes(broken))
   world.note(`only ${broken} stays broken`)
@@ -123,6 +123,7 @@ function startActors(run: Run): Promise<unknown> {
     pick(rng, [10_000, 25_000, 60_000]),
     pick(rng, [10_000, 30_000, 90_000]),
   ]
+  const cancelChance = pick(rng, [0, 0.2, 0.7])
   world.note(`DRBD ${world.drbd}; faults: ${[...new Set(faults)]}; work: ${[...new Set(actions)]}`)
 
   /** Half of the faults strike during a command, on the node that it names. */
@@ -152,6 +153,7 @@ function startActors(run: Run): Promise<unknown> {
 
   async function act(): Promise<void> {
     const subject = pickSubject(run)
+    if (rng.next() < cancelChance) void cancelOperation(run)
     if (subject) await ACTIONS[pick(rng, actions)](run, subject)
     await finishTransfers(run)
   }
