@@ -4,6 +4,7 @@
  */
 import type { Command, CommandFields } from '@keelson/coordinator/kinds'
 import type { StateView } from '@keelson/coordinator/state'
+import { DEFAULT_LIMITS } from '../../coordinator/src/server/terms.ts'
 import type { Answer, VolumeLayout } from './admin.ts'
 import { type Cluster, startCluster } from './cluster.ts'
 import type { WorldOptions } from './world.ts'
@@ -42,6 +43,8 @@ export async function runScenario(
   const scenario = createScenario(cluster)
 
   try {
+    // A coordinator that has just started is slower to mark a node Offline.
+    await scenario.wait(DEFAULT_LIMITS.startGraceMs)
     await script(scenario)
     await scenario.wait(0)
   } catch (error) {

@@ -74,6 +74,9 @@ function checkVolume({ host, world }: Run, volume: Volume): string[] {
     return [`volume not ready: ${meta.name} is ${status.phase} (${replicas.join('; ')})`]
   }
 
+  const leftover = status.replicas.find(({ phase }) => phase === 'Deleting')
+  if (leftover) return [`replica stays: ${meta.name} on ${leftover.node}: ${leftover.message}`]
+
   const uid = contentUidOf(volume)
   const history = world.journal.find(uid)
   return status.replicas.filter(isDiskful).flatMap(({ node }) => {

@@ -143,6 +143,10 @@ export const OPERATIONS: Readonly<Record<OperationKind, Action>> = {
 export const COMMANDS = {
   maintenance: (run, { node }) => drain(run, node, { maintenanceSeconds: 0 }),
   removeReplica: ({ admin }, { node, volume }) => admin.send('RemoveReplica', { volume, node }),
+  setFailoverDelay: ({ admin, world }) =>
+    admin.send('UpdateSettings', {
+      values: { 'vm.failover-after': pick(world.rng, [15_000, 30_000, 90_000]) },
+    }),
   async stopAndStart(run, { vm }) {
     const update = { name: vm, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
     for (const runPolicy of ['Halted', 'Always'] as const) {

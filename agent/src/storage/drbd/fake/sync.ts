@@ -204,7 +204,9 @@ function spread(group: ReplicaGroup, source: Member, target: Member, copied: Dir
 }
 
 function finishSync(group: ReplicaGroup, link: Link): void {
-  const { source, target } = link.sync!
+  const { running, source, target } = link.sync!
+  // Writes can clear the last dirty blocks before the copy is due.
+  running?.timer.cancel()
   const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
   to.ancestors.clear()
   for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
@@ -227,7 +229,9 @@ function noteWrite({ offset }: PendingWrite, source: Member, target: Member): vo
   dirtyBlocksFor(attachedMetadataOf(target)!, nodeOf(source)).blocks.add(offset)
 }
 
-const reaches = ({ sent }: PendingWrite, member: Member): boolean => sent?.has(member) ?? false
+/** A write whose message was lost with its link does not arrive. */
+const reaches = ({ applied, waiting }: PendingWrite, member: Member): boolean =>
+  applied.has(member) || waiting.has(member)
 
 /** Reads both ends of a link and notes what differs; a later connection copies it. */
 export function beginVerify(fabric: Fabric, link: Link, changed: () => void): void {
