@@ -1,5 +1,11 @@
 /** What must work again: first while one node stays broken, and then with every fault repaired. */
+
+import type { StateView } from '@keelson/coordinator/state'
 import { contentUidOf, isDiskful, type VirtualMachine, type Volume } from '@keelson/shared/model'
+import {
+  dataReplicas,
+  isCurrent,
+} from '../../../coordinator/src/kinds/storage/replica/preconditions.ts'
 import { checkMoments, lacksOnlyNodes } from '../checks.ts'
 import { volumesOn } from '../devices.ts'
 import type { SimulatedHost } from '../host.ts'
@@ -21,8 +27,23 @@ export function checkMajority(run: Run, broken: string): string[] {
     const canRun = disks.every(({ volume }) =>
       hasQuorumWithout(run, state.volumes.get(volume), broken),
     )
-    return canRun ? `no failover: with only ${broken} broken, ${describeVm(vm)}` : []
+    return canRun && !awaitsEvidence(state, vm, broken)
+      ? `no failover: with only ${broken} broken, ${describeVm(vm)}`
+      : []
   })
+}
+
+/**
+ * Replicas can have every write without anyone being able to prove it. Waiting is then correct,
+ * provided that the VM's status gives this reason.
+ */
+function awaitsEvidence(state: StateView, { status }: VirtualMachine, broken: string): boolean {
+  const isUnproven = status.disks.some(({ volume }) =>
+    dataReplicas(state.volumes.get(volume)!).every((one) => one.node === broken || !isCurrent(one)),
+  )
+  return (
+    isUnproven && status.conditions.some(({ message }) => /may lack|may have writes/.test(message))
+  )
 }
 
 /** Asks the kernels, because the coordinator's opinion is what is being tested. */

@@ -9,7 +9,12 @@ import {
   type ResourcePlanInput,
   type StepName,
 } from '../plan.ts'
-import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from '../plan-role.ts'
+import {
+  acceptsOutdatedData,
+  isIsolatedPrimary,
+  needsForcedDemotion,
+  overridesQuorum,
+} from '../plan-role.ts'
 import type { ResourceRecord } from '../records.ts'
 import {
   beginGeneration,
@@ -33,6 +38,7 @@ import {
 } from './replica-group.ts'
 import { dropLink, forceSecondary, removeMember, settleReplicaGroup } from './settle.ts'
 import { beginVerify, runSyncHandshake } from './sync.ts'
+import { toKernelResource } from './view.ts'
 
 /** One resource during a driver call. */
 export interface FakeResourceContext {
@@ -83,8 +89,18 @@ export function takeDown(
   place: Pick<FakeResourceContext, 'fabric' | 'group'>,
   member: Member,
 ): void {
-  checkClosed(place.group, member)
-  removeMember(place.fabric, place.group, member, true)
+  const { fabric, group } = place
+  // As the real driver does, because suspended writes would keep the device open for ever.
+  if (
+    fabric.profile.canForceSecondary &&
+    isIsolatedPrimary(toKernelResource(fabric, group, member))
+  ) {
+    forceSecondary(group, member)
+    settleReplicaGroup(fabric, group)
+  }
+
+  checkClosed(group, member)
+  removeMember(fabric, group, member, true)
 }
 
 function memberOf({ group, kernel }: FakeResourceContext): Member {
