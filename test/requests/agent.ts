@@ -44,7 +44,11 @@ export interface TestAgent {
   /** Reports its DRBD connections to this node as lost from now on. */
   losePeer(peer: string): void
   /** Reports its connections to exactly these nodes as lost, and whether it has quorum. */
-  setReplication(lostPeers: readonly string[], hasQuorum: boolean): void
+  setReplication(
+    lostPeers: readonly string[],
+    hasQuorum: boolean,
+    suspended?: readonly string[],
+  ): void
   /** Reports this status for its items of a kind from now on. */
   setStatus(kind: string, status: ObservedItem['status']): void
   reportPorts(ports: readonly PortReading[]): Promise<void>
@@ -101,7 +105,7 @@ export function createTestAgent(
   let items: readonly ObservedItem[] = []
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
   let hasNews = false
-  let quorum: { readonly quorum?: boolean } = {}
+  let quorum: { readonly quorum?: boolean; readonly suspended?: readonly string[] } = {}
   let pools: PoolBehavior = { reflink: true, isSlow: false }
 
   function take(message: CoordinatorMessage): boolean {
@@ -184,10 +188,10 @@ export function createTestAgent(
       apart.set(peer, 0)
       hasNews = true
     },
-    setReplication(lostPeers, hasQuorum) {
+    setReplication(lostPeers, hasQuorum, suspended = []) {
       apart.clear()
       for (const peer of lostPeers) apart.set(peer, 0)
-      quorum = { quorum: hasQuorum }
+      quorum = { quorum: hasQuorum, suspended }
       hasNews = true
     },
     setStatus(kind, status) {

@@ -145,6 +145,17 @@ describe('on an online node', () => {
     expect([ready().status, status().node, home.guests.size]).toEqual(['True', home.node, 1])
   })
 
+  it('a VM is not Ready while its node reaches no data', async () => {
+    const { cluster, home, peers, ready } = await startScene()
+    home.setReplication(
+      peers.map(({ node }) => node),
+      true,
+      ['no-data'],
+    )
+    await cluster.wait(2)
+    expect(ready()).toMatchObject({ status: 'False', reason: 'NoQuorum' })
+  })
+
   it('a VM with asynchronous replication stays with its last writes', async () => {
     const scene = await startScene({ replication: { protocol: 'REPLICATION_PROTOCOL_A' } })
     scene.cutReplication()

@@ -64,7 +64,7 @@ function noQuorum(state: StateView, vm: VirtualMachine): Found | undefined {
   const outlook = obstacle
     ? `it waits, because ${obstacle}`
     : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow`
-  const message = `the VM cannot write: volume ${volume.meta.name} has no quorum on ${vm.status.node}; ${outlook}`
+  const message = `the VM cannot write: volume ${volume.meta.name} has no quorum or no reachable data on ${vm.status.node}; ${outlook}`
   return { type: 'Ready', status: 'False', reason: NO_QUORUM, message }
 }
 

@@ -88,8 +88,9 @@ function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volum
   return status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
 }
 
+/** A diskless node that reaches no data is as stuck, also if the volume needs no quorum. */
 function lacksQuorum({ replication }: Replica): boolean {
-  return replication?.quorum === false
+  return replication?.quorum === false || replication?.suspended.includes('no-data') === true
 }
 
 function hasQuorumAndData(state: StateView, { node, replication }: Replica): boolean {

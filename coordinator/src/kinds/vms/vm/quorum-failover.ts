@@ -4,6 +4,8 @@
  */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { whyMembershipFrozen } from '../../storage/replica/membership.ts'
 import { areWritesReplicated } from '../../storage/volume/exclusive-access.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -33,5 +35,18 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
     const volume = state.volumes.get(name)
     return !volume || !areWritesReplicated(state, volume, node)
   })
-  return open && `volume ${open} is not known to have quorum on other nodes`
+  return open && describeUnprotected(state, open, node)
+}
+
+/** The survivors can have quorum, and still be unable to prove that they have every write. */
+function describeUnprotected(state: StateView, name: string, node: string): string {
+  const volume = state.volumes.get(name)
+  const hasQuorum = volume?.status.replicas.some(
+    (one) => one.node !== node && isOnline(state, one.node) && one.replication?.quorum,
+  )
+  const obstacle = volume && hasQuorum && whyMembershipFrozen(state, volume)
+
+  return obstacle
+    ? `volume ${name} has no replica that is known to be current: ${obstacle.problem} (${obstacle.remedy})`
+    : `volume ${name} is not known to have quorum on other nodes`
 }
