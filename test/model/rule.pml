@@ -103,7 +103,7 @@ inline isProvenCurrent(n) {
   /* It is in sync with the writer, or with a current replica that no writer can have passed by. */
   EACH(other) {
     WHEN(IN(current & saysInSync[n], other))
-      isProven = isProven || !(writers & ~STOPPED & ~(outvoted & ~released) & ~ONLY(other)) ||
+      isProven = isProven || !(writers & ~STOPPED & ~ONLY(other)) ||
         (IN(SERVING & FRESH, other) && IN(saysInSync[other] & saysQuorate, n))
     END
   }
@@ -137,7 +137,6 @@ inline judgeReplicas() {
   }
 
   for (proofRound : 1 .. 2) {
-    findOutvoted();
     EACH(replica) {
       WHEN(IN(COPIES & ~current, replica))
         isProvenCurrent(replica);
@@ -174,8 +173,10 @@ inline deriveVerdicts() {
   mayStillWrite = writers & ~released & ~STOPPED & ~outvoted
 }
 
+#define OUTVOTED (writers & ~released & ~mayStillWrite & ~poweredOff)
+
 inline reconfigure() {
-  wasOutvoted = writers & ~released & ~mayStillWrite & ~poweredOff;
+  wasOutvoted = OUTVOTED;
   beginEpoch(members)
 }
 
@@ -273,6 +274,9 @@ init {
     :: d_step { IN(members, B) && HAS_NEWS(B) -> report(B) }
     :: d_step { IN(unapplied & ~offline, A) -> applyDesiredState(A) }
     :: d_step { IN(unapplied, B) -> applyDesiredState(B) }
+
+    /* A guard counts an outvoted writer as stopped, like assessVolume(). */
+    :: OUTVOTED != wasOutvoted && REPORTS_HAVE_ARRIVED -> wasOutvoted = OUTVOTED
 
     /* The coordinator fences, detaches, attaches, and starts and ends the move. */
     :: IS_LOST_A && !poweredOff && REPORTS_HAVE_ARRIVED -> ADD(poweredOff, A)

@@ -18,7 +18,7 @@ import {
   unsentBytes,
 } from './connections.ts'
 import { hasAcknowledged, isFresh, isReporting } from './epochs.ts'
-import { holdsMajority, isOutvoted, writesNeedQuorum } from './possible-writers.ts'
+import { holdsMajority, writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas, hasSynced, isCurrent } from './preconditions.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 
@@ -194,9 +194,7 @@ function isInSyncWithCurrent(
   if (!seesUpToDate(own, peer.node)) return false
 
   // The peer's last report may be older than another node's writes.
-  return writersBesides(state, volume, peer).every(
-    (writer) => writer.stage !== 'Released' && isOutvoted(state, volume, writer),
-  )
+  return writersBesides(state, volume, peer).length === 0
 }
 
 /** Any two quorums of one membership share a voter, which keeps a stale replica from having one. */

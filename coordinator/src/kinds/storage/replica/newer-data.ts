@@ -6,7 +6,7 @@ import { isJudgedAfter, reportsWritesFor, rivalsOf } from './current-replicas.ts
 import { isFresh } from './epochs.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
-import { applySafetyRule } from './safety-rule.ts'
+import { assessVolume } from './safety-rule.ts'
 
 /** A replica that may have been written without another. */
 export interface NewerReplica {
@@ -23,7 +23,7 @@ export function replicasNewerThan(
   given: Volume,
   replica: Replica,
 ): readonly NewerReplica[] {
-  const volume = applySafetyRule(state, given)
+  const volume = assessVolume(state, given)
   const own = volume.status.replicas.find(({ node }) => node === replica.node) ?? replica
 
   const reported = connectedReplicas(state, volume)

@@ -37,6 +37,24 @@ export function applySafetyRule(state: StateView, given: Volume, reconnected?: s
   return sameData(volume.status, given.status) ? given : volume
 }
 
+/**
+ * The volume as a guard sees it, with outvoted writers counted as stopped. That is stored only
+ * when the coordinator acts on it, because a late report can still overturn it.
+ */
+export function assessVolume(state: StateView, given: Volume): Volume {
+  const volume = applySafetyRule(state, given)
+  const writers = volume.status.writers ?? []
+  const assessed = writers.map((one) =>
+    one.stage !== 'Released' && isOutvoted(state, volume, one)
+      ? { ...one, wasOutvoted: true }
+      : one,
+  )
+
+  return sameData(assessed, writers)
+    ? volume
+    : applySafetyRule(state, withWriters(volume, assessed))
+}
+
 /** The node's entry among the volume's possible writers, unless it has released the volume. */
 export function findWriter({ status }: Volume, node: string): PossibleWriter | undefined {
   return status.writers?.find((one) => one.node === node && one.stage !== 'Released')
