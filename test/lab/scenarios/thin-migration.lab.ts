@@ -9,6 +9,7 @@ import { createDisk, createPool, DEVICES, patientAsker, startVm, usedMibOf } fro
 
 const VOLUME = `${DEVICES}/data`
 const TRIGGER = '/run/virsh-fault'
+const itWithDrbd9 = it.runIf(process.env.LAB_DRBD9_KO)
 const started = new AsyncDisposableStack()
 let cluster: LabCluster
 let ask: ReturnType<typeof patientAsker>
@@ -68,6 +69,7 @@ beforeAll(async () => {
   await createDisk(cluster, 'small', 8, 1)
   checksum = await checksumOf(n1)
   domain = await startVm(cluster, ['data,bus=scsi', 'small'])
+  await createPool(cluster, n1, 'd2')
 })
 afterAll(() => started.disposeAsync())
 
@@ -79,27 +81,29 @@ it('stays thin on ZFS', async (test) => {
   expect(await checksumOf(n1)).toBe(checksum)
 })
 
-it('stays thin on LVM below DRBD, and erases what the guest zeroes or discards', async (test) => {
-  await createPool(cluster, n1, 'd2')
-  await ask(`class create drbd --replicas 1 --always-replicated --pool d2 ${PATIENT}`)
-  const { operation } = await ask('volume migrate data --class drbd --bandwidth 1MiB --no-wait')
-  await untilPiecesCopied()
+itWithDrbd9(
+  'stays thin on LVM below DRBD, and erases what the guest zeroes or discards',
+  async (test) => {
+    await ask(`class create drbd --replicas 1 --always-replicated --pool d2 ${PATIENT}`)
+    const { operation } = await ask('volume migrate data --class drbd --bandwidth 1MiB --no-wait')
+    await untilPiecesCopied()
 
-  // Holds the job, so that it cannot end before the disk's new content is known.
-  await n1.ok(`virsh blockjob ${domain} sda --bandwidth=1024 --bytes`)
-  await runGuestIo('write -z 4k 512k')
-  await runGuestIo('discard 32M 1M')
-  const original = checksum
-  checksum = await checksumOf(n1)
-  expect(checksum).not.toBe(original)
+    // Holds the job, so that it cannot end before the disk's new content is known.
+    await n1.ok(`virsh blockjob ${domain} sda --bandwidth=1024 --bytes`)
+    await runGuestIo('write -z 4k 512k')
+    await runGuestIo('discard 32M 1M')
+    const original = checksum
+    checksum = await checksumOf(n1)
+    expect(checksum).not.toBe(original)
 
-  await n1.ok(`virsh blockjob ${domain} sda --bandwidth=0`)
-  const watched = await cluster.run('operation', 'watch', operation, '--timeout', '20m')
-  expect(watched.code, watched.stderr).toBe(0)
-  await expectThin(test, await usedMibOf(n1, 'd2'))
-  expect(await checksumOf(n1)).toBe(checksum)
-  expect(await n1.ok(`realpath ${VOLUME}`)).toContain('/dev/drbd')
-})
+    await n1.ok(`virsh blockjob ${domain} sda --bandwidth=0`)
+    const watched = await cluster.run('operation', 'watch', operation, '--timeout', '20m')
+    expect(watched.code, watched.stderr).toBe(0)
+    await expectThin(test, await usedMibOf(n1, 'd2'))
+    expect(await checksumOf(n1)).toBe(checksum)
+    expect(await n1.ok(`realpath ${VOLUME}`)).toContain('/dev/drbd')
+  },
+)
 
 it('returns the running VM to its old disk if the switch fails, also under AppArmor', async () => {
   const id = await n1.ok(`virsh domid ${domain}`)
@@ -112,7 +116,7 @@ it('returns the running VM to its old disk if the switch fails, also under AppAr
   expect(await n1.ok(`virsh domblklist ${domain}`)).toContain(`${DEVICES}/small`)
 })
 
-it('stays thin on ZFS below DRBD', async (test) => {
+itWithDrbd9('stays thin on ZFS below DRBD', async (test) => {
   await ask('class create drbd-zfs --replicas 1 --always-replicated --pool d3')
   await ask('volume migrate data --class drbd-zfs')
 
