@@ -5,6 +5,7 @@ import { mkdtempDisposable } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { type NbdExport, serveNbd } from './nbd.ts'
 
@@ -17,7 +18,7 @@ async function runClient(
 ): Promise<{ requests: string[]; serverError: unknown; hasClientFailed: boolean }> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-nbd-'))
   const path = join(directory.path, 'socket')
-  const listener = createServer().listen(path)
+  const listener = createServer({ pauseOnConnect: true }).listen(path)
   const args = ['-f', 'raw', '-t', 'writeback', ...commands.flatMap((command) => ['-c', command])]
   const exited = once(execFile('qemu-io', [...args, `nbd+unix://?socket=${path}`]), 'exit')
   const [socket] = await once(listener, 'connection')
@@ -41,6 +42,29 @@ it('passes on writes, zeros and flushes, also at large offsets', async () => {
 
   expect(result.requests.slice(0, 3)).toEqual([`write ${TIB} 2097152 7`, 'zero 512 4096', 'flush'])
   expect(result).toMatchObject({ serverError: undefined, hasClientFailed: false })
+})
+
+it('keeps the data of concurrent writes apart, although it reuses buffers', async () => {
+  const values = Array.from({ length: 60 }, (_, index) => index + 1)
+  const writes = values.map((value) => `aio_write -P ${value} ${value}M ${1 + (value % 7) * 99}k`)
+  const intact = new Set<number>()
+
+  await runClient([...writes, 'aio_flush'], {
+    async write(data, offset) {
+      await delay(5)
+      const value = offset / 2 ** 20
+      if (data.equals(Buffer.alloc(data.length, value))) intact.add(value)
+      return data.length
+    },
+  })
+
+  expect(intact).toEqual(new Set(values))
+})
+
+it('fails if the client dies', async () => {
+  const { serverError } = await runClient(['write 0 4k', 'sigraise 9'])
+
+  expect(serverError).toBe('the connection to QEMU was closed')
 })
 
 it.each(['write', 'zero', 'flush'])('fails at both ends if the disk fails to %s', async (call) => {

@@ -3,9 +3,10 @@
  * written, zeroed and flushed.
  * See https://github.com/NetworkBlockDevice/nbd/blob/master/doc/proto.md.
  */
-import type { Duplex } from 'node:stream'
+import type { Socket } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { SparseWriter } from '../../storage/copy/index.ts'
+import { createSocketReader } from './socket-reader.ts'
 
 /** The disk that a client writes. */
 export interface NbdExport extends SparseWriter {
@@ -21,7 +22,8 @@ interface Request {
   readonly data: Buffer
 }
 
-type ReadBytes = (lengthBytes: number) => Promise<Buffer>
+/** Reads into `spare` if that is large enough. */
+type ReadBytes = (lengthBytes: number, spare?: Buffer) => Promise<Buffer>
 
 /** Ends with the flag for fixed newstyle negotiation. */
 const GREETING = 'NBDMAGICIHAVEOPT\x00\x01'
@@ -38,11 +40,23 @@ const MAXIMUM_IN_FLIGHT = 16
 /**
  * Resolves if the client disconnected in order and every request succeeded. The first error closes
  * the connection, which fails the client's job. Either way, no write is in progress afterwards.
+ * The server must accept with `pauseOnConnect`.
  */
-export async function serveNbd(socket: Duplex, disk: NbdExport): Promise<void> {
-  const read = createReader(socket)
+export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void> {
+  const { fill, socket } = createSocketReader(accepted)
   const inFlight = new Set<Promise<void>>()
+  // With a new buffer for each write, the agent would spend most of its time collecting garbage.
+  const spareBuffers: Buffer[] = []
   const errors: unknown[] = []
+
+  async function read(lengthBytes: number, spare?: Buffer): Promise<Buffer> {
+    if (lengthBytes > MAXIMUM_PAYLOAD_BYTES) throw protocolError('an oversized request')
+
+    const fits = spare !== undefined && spare.length >= lengthBytes
+    const buffer = fits ? spare.subarray(0, lengthBytes) : Buffer.alloc(lengthBytes)
+    await fill(buffer)
+    return buffer
+  }
 
   function fail(error: unknown): void {
     errors.push(error)
@@ -51,6 +65,7 @@ export async function serveNbd(socket: Duplex, disk: NbdExport): Promise<void> {
 
   async function answer(request: Request): Promise<void> {
     await execute(request, disk)
+    if (request.command === COMMAND.write) spareBuffers.push(Buffer.from(request.data.buffer))
 
     const reply = Buffer.alloc(16)
     reply.writeUInt32BE(MAGIC.reply)
@@ -63,7 +78,7 @@ export async function serveNbd(socket: Duplex, disk: NbdExport): Promise<void> {
     await negotiate(socket, read, disk.sizeBytes)
 
     while (errors.length === 0) {
-      const request = await readRequest(read)
+      const request = await readRequest(read, spareBuffers)
       if (request.command === COMMAND.disconnect) break
 
       const answered: Promise<void> = answer(request)
@@ -82,7 +97,7 @@ export async function serveNbd(socket: Duplex, disk: NbdExport): Promise<void> {
 }
 
 /** Declines every option until the client asks for the export. */
-async function negotiate(socket: Duplex, read: ReadBytes, sizeBytes: number): Promise<void> {
+async function negotiate(socket: Socket, read: ReadBytes, sizeBytes: number): Promise<void> {
   await send(socket, Buffer.from(GREETING))
   // None of the client's flags matters here.
   await read(4)
@@ -111,7 +126,7 @@ function optionReply(option: number, type: number, data: Buffer = Buffer.alloc(0
   return Buffer.concat([header, data])
 }
 
-async function readRequest(read: ReadBytes): Promise<Request> {
+async function readRequest(read: ReadBytes, spareBuffers: Buffer[]): Promise<Request> {
   const header = await read(28)
   if (header.readUInt32BE() !== MAGIC.request) throw protocolError('a malformed request')
 
@@ -122,7 +137,7 @@ async function readRequest(read: ReadBytes): Promise<Request> {
     cookie: header.subarray(8, 16),
     offsetBytes: Number(header.readBigUInt64BE(16)),
     lengthBytes,
-    data: await read(command === COMMAND.write ? lengthBytes : 0),
+    data: command === COMMAND.write ? await read(lengthBytes, spareBuffers.pop()) : Buffer.alloc(0),
   }
 }
 
@@ -142,30 +157,8 @@ function execute(request: Request, disk: NbdExport): Promise<unknown> {
   }
 }
 
-function createReader(socket: Duplex): ReadBytes {
-  const chunks: AsyncIterator<Buffer> = socket[Symbol.asyncIterator]()
-  let rest: Buffer = Buffer.alloc(0)
-
-  return async (lengthBytes) => {
-    if (lengthBytes > MAXIMUM_PAYLOAD_BYTES) throw protocolError('an oversized request')
-
-    const result = Buffer.allocUnsafe(lengthBytes)
-    for (let filledBytes = 0; filledBytes < lengthBytes; ) {
-      if (rest.length === 0) {
-        const next = await chunks.next()
-        if (next.done) throw new KeelsonError('ABORTED', 'QEMU has closed the NBD connection')
-        rest = next.value
-      }
-      const copiedBytes = rest.copy(result, filledBytes)
-      rest = rest.subarray(copiedBytes)
-      filledBytes += copiedBytes
-    }
-    return result
-  }
-}
-
 /** Waits for the write, so that replies cannot pile up. The socket emits any error. */
-function send(socket: Duplex, data: Buffer): Promise<void> {
+function send(socket: Socket, data: Buffer): Promise<void> {
   return new Promise((resolve) => socket.write(data, () => resolve()))
 }
 

@@ -89,7 +89,7 @@ async function listen(
     }
   }
 
-  const listener = createServer((socket) => {
+  const listener = createServer({ pauseOnConnect: true }, (socket) => {
     listener.close()
     const served = serve(socket)
     server.resources.defer(() => {
