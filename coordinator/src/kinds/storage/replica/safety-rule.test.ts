@@ -263,3 +263,17 @@ it('keeps the source of a move while it is online and reports unsent blocks', as
   cluster.settle()
   expect(cluster.state.operations.get(meta.name)?.phase).toBe('Succeeded')
 })
+
+it('fails over although a replica that is stuck in deletion last saw the writer', async () => {
+  const cluster = await attachedOnA('three replicas')
+  await cluster.script('volume move v --from c --to d')
+  report(cluster, 'abcd')
+  report(cluster, 'abd')
+  const { replicas } = cluster.state.volumes.get('v')!.status
+  expect(replicas.find(({ node }) => node === 'c')?.phase).toBe('Deleting')
+
+  report(cluster, 'bd', { without: 'a' })
+  await loseA(cluster)
+
+  await cluster.script('volume attach v --node b')
+})
