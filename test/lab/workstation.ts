@@ -39,9 +39,9 @@ export interface Workstation extends Disposable {
 
 const PROJECT = resolve(import.meta.dirname, '../..')
 
+/** A bind mount of a file would vanish when a package on this machine replaces that file. */
 const NETWORK = `
-  mount --bind hosts /etc/hosts
-  mount --bind passwd /etc/passwd
+  mount -t overlay -o lowerdir=etc:/etc overlay /etc
   ip link set lo up && ip address add ${WEB_SERVER}/32 dev lo
   ip link show lan >/dev/null 2>&1 || ip tuntap add lan mode tap
   ip address add ${GATEWAY}/24 dev lan && ip link set lan up
@@ -58,14 +58,14 @@ const TO_SWITCH = `
 /** Starts a workstation that knows the nodes by name. */
 export async function startWorkstation(lab: ServerLab): Promise<Workstation> {
   const home = join(lab.directory, 'home')
-  for (const name of ['.ssh', 'www']) mkdirSync(join(home, name), { recursive: true })
+  for (const name of ['.ssh', 'etc', 'www']) mkdirSync(join(home, name), { recursive: true })
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(home, '.ssh/id_ed25519')])
   writeFileSync(
-    join(home, 'hosts'),
+    join(home, 'etc/hosts'),
     lab.hosts.map((one) => `${one.address} ${one.name}\n`).join(''),
   )
   // ssh takes the home directory from here, not from HOME.
-  writeFileSync(join(home, 'passwd'), `root:x:0:0::${home}:/bin/sh\n`)
+  writeFileSync(join(home, 'etc/passwd'), `root:x:0:0::${home}:/bin/sh\n`)
   const inNetwork = lab.namespace
     ? ['nsenter', `--net=${lab.namespace}`, 'unshare', '--mount', 'sh', '-ec', `${NETWORK}; wait`]
     : ['unshare', '--net', '--mount', 'sh', '-ec', NETWORK + TO_SWITCH]
