@@ -11,7 +11,7 @@ export interface DrbdTools {
   adm(configPath: string, args: readonly string[], call?: ToolCall): Promise<string>
   /** `drbdsetup`, which talks to the kernel without any configuration. */
   setup(args: readonly string[], call?: ToolCall): Promise<string>
-  /** `drbdmeta` on a backing device that is not attached; undefined when it exits with 1. */
+  /** `drbdmeta` on a backing device that is not attached; undefined if its command fails. */
   meta(args: readonly string[], call?: ToolCall): Promise<string | undefined>
 }
 
@@ -27,12 +27,17 @@ export interface ToolCall {
 const LIMITS = { timeoutMs: 45_000 } as const
 /** Metadata of a large device takes its time; only silence is a reason to give up. */
 const METADATA_LIMITS = { timeoutMs: 30 * 60_000, stallMs: 45_000 } as const
+/**
+ * How drbdmeta exits when its command fails, as without metadata: with 1, and since drbd-utils 9.32
+ * also with 255. A device that it cannot open or read gives other codes, which remain errors.
+ */
+const METADATA_FAILURES = [1, 255]
 
 /** Tools that are run by `runner`. */
 export function createDrbdTools(runner: CommandRunner): DrbdTools {
   const run = async (file: string, args: readonly string[], call: ToolCall, limits: object) => {
     const { signal, failureCode = 'FAILED_PRECONDITION' } = call
-    const acceptExitCodes = file === 'drbdmeta' ? [0, 1] : [0]
+    const acceptExitCodes = file === 'drbdmeta' ? [0, ...METADATA_FAILURES] : [0]
     const command = { file, args, ...LIMITS, ...limits, acceptExitCodes, failureCode, signal }
     try {
       return await runner.run(command)
