@@ -338,6 +338,9 @@ it('every API field that is named after a tenant-owned kind is declared', () => 
         undeclared.push(`${type.name}.${localName}`)
     }
   expect(undeclared.sort()).toEqual([
+    // A confirmation repeats the listed ID, because a short name could select another volume.
+    'ConfirmHeldDeletionsRequest.subject',
+    'HeldDeletion.subject',
     'MachineReadings.foreignMachines',
     'NetworkSpec.physicalNetwork',
     'UserToken.oidcSubject',
