@@ -7,6 +7,7 @@ import {
 } from '@keelson/coordinator/kinds'
 import { amountsToResources } from '@keelson/coordinator/state'
 import type { OperationKind, Volume } from '@keelson/shared/model'
+import { sleep } from '@keelson/shared/runtime'
 import { admitTenantSpec } from '../../../coordinator/src/kinds/cluster/tenant/admit.ts'
 import { importRequest } from '../../../coordinator/src/testing/operations/imports.ts'
 import { ACTOR, GIB } from '../admin.ts'
@@ -96,10 +97,7 @@ export const OPERATIONS: Readonly<Record<OperationKind, Action>> = {
     await deleteLater(run, name)
   },
 
-  VirtualMachineMove({ admin, world: { rng } }, { node, vm }) {
-    const consent = { withLocalDisks: true, leaveSnapshots: true, allowRestart: rng.next() < 0.5 }
-    return admin.send('MoveVirtualMachine', { name: vm, toNode: pick(rng, ['', node]), ...consent })
-  },
+  VirtualMachineMove: moveVm,
   async VirtualMachineRollback(run, { vm }) {
     const snapshot = run.newName('checkpoint')
     await run.admin.send('CreateVmSnapshot', { name: snapshot, labels, virtualMachine: vm })
@@ -188,6 +186,23 @@ export function pickSubject(run: Run): Subject | undefined {
 
   const record = state()?.volumes.get(volume)
   return record && { volume, record, vm, node: anyNode(run) }
+}
+
+/** The handover is too short for random timing, so some migrations are cancelled right in it. */
+async function moveVm(run: Run, { node, vm }: Subject): Promise<void> {
+  const { admin, guestsOf, world } = run
+  const { rng } = world
+  const toNode = pick(rng, ['', node])
+  const consent = { withLocalDisks: true, leaveSnapshots: true, allowRestart: rng.next() < 0.5 }
+  const refusal = await admin.send('MoveVirtualMachine', { name: vm, toNode, ...consent })
+  if (refusal || rng.next() < 0.6) return
+
+  const deadline = world.clock.now() + SHORT_MS
+  while (guestsOf(vm).length > 0 && world.clock.now() < deadline) await sleep(world.clock, 100)
+  await pause(run, 600)
+
+  const operation = world.state()?.runningOperation('VirtualMachineMove', `vm/${vm}`)
+  if (operation) await admin.send('CancelOperation', { name: operation.meta.name })
 }
 
 async function takeSnapshot(run: Run, { volume }: Subject): Promise<string> {
