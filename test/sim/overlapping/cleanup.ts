@@ -15,12 +15,17 @@ export async function finishTransfers({ admin, world }: Run): Promise<void> {
     await admin.send('RecordImportProgress', progress)
 }
 
-/** A move waits while its volume is in use. */
-export async function detachVolumes({ admin, volumes, world }: Run): Promise<void> {
+/** A move waits while its volume is in use on the source node, by an application or a VM. */
+export async function releaseVolumes({ admin, volumes, world }: Run): Promise<void> {
   for (const volume of volumes) {
     for (const { node } of world.state()?.volumes.get(volume)?.status.attachments ?? []) {
       await admin.send('DetachVolume', { volume, node })
     }
+  }
+
+  for (const { waiting } of world.state()?.runningOperations() ?? []) {
+    const name = waiting?.remedy?.match(/^keelson vm move (\S+)$/)?.[1]
+    if (name) await admin.send('MoveVirtualMachine', { name, toNode: '' })
   }
 }
 

@@ -3,7 +3,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { startCluster } from '../cluster.ts'
 import type { Repair } from '../injector.ts'
 import type { Verdict } from '../simulate.ts'
-import { deleteDestroyedNode, deleteVolumes, detachVolumes, finishTransfers } from './cleanup.ts'
+import { deleteDestroyedNode, deleteVolumes, finishTransfers, releaseVolumes } from './cleanup.ts'
 import { FAULTS } from './faults.ts'
 import { checkMajority, checkRepaired } from './liveness.ts'
 import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
@@ -85,7 +85,7 @@ async function runPhases(run: Run, faultMs: number, end: AbortController): Promi
   await clock.run(STABLE_MS)
   const lost = run.destroyedNode ? await complete(deleteDestroyedNode(run, broken)) : []
   await expectEventually(run, async () => {
-    await Promise.all([finishTransfers(run), detachVolumes(run), deleteVolumes(run, lost)])
+    await Promise.all([finishTransfers(run), releaseVolumes(run), deleteVolumes(run, lost)])
     return checkRepaired(run)
   })
 }
