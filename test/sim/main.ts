@@ -8,6 +8,7 @@ import { simulate, type Verdict } from './simulate.ts'
 
 const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => Promise<Verdict>>> = {
   overlapping: simulateOverlapping,
+  safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
   sequential: simulate,
 }
 

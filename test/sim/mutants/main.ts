@@ -41,7 +41,7 @@ for (let seed = first; seed < first + Number(values.seeds) && survivors.size > 0
   const ownViolation = await findViolation(seed, [])
   for (const guard of reached) unreached.delete(guard)
   if (ownViolation) {
-    print(`seed ${seed} fails without a mutant: ${ownViolation}`)
+    print(`seed ${seed} fails without a mutant (MIX=safety): ${ownViolation}`)
     process.exitCode = 1
     continue
   }

@@ -244,8 +244,9 @@ async function backUp(run: Run, { volume }: Subject): Promise<string> {
   const target = 'nas'
 
   if (!world.state()?.table('dataBackupTarget').has(target)) {
+    // Simulated targets outlive a run, and what an earlier seed stored would change this one.
     const limits = { bandwidthBytesPerSecond: 0, maxJobsPerNode: 1, readOnly: false }
-    const spec = { location: '/backups', region: '', ...limits }
+    const spec = { location: `/backups/${run.number}`, region: '', ...limits }
     const secrets = { recoveryKey: '0'.repeat(64), accessKeyId: '', secretAccessKey: '' }
     await admin.send('CreateBackupTarget', { name: target, labels, spec })
     await admin.send('SetBackupTargetSecrets', { name: target, ...secrets })

@@ -4,6 +4,8 @@ import type { Cluster } from '../cluster.ts'
 
 /** One seed's cluster while faults occur. */
 export interface Run extends Cluster {
+  /** Distinguishes the runs of one process. */
+  readonly number: number
   /** Aborts when no further fault or command may begin. */
   readonly signal: AbortSignal
   /** The volumes without a VM, and the VMs, on which operations act. */

@@ -19,6 +19,8 @@ const FAILOVER_MS = 50_000
 /** How long a check must keep passing. By then, every node has noticed the last change. */
 const STABLE_MS = 10_000
 
+let runs = 0
+
 /** Runs a seed, and stops at its first problem. */
 export async function simulateOverlapping(
   seed: number,
@@ -32,6 +34,7 @@ export async function simulateOverlapping(
   let names = 0
   const run: Run = {
     ...cluster,
+    number: ++runs,
     signal: end.signal,
     isSafetyOnly,
     volumes: ['v1', 'v2'],
