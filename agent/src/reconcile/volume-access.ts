@@ -11,7 +11,7 @@ export interface LocalVolumeAccess {
   readonly consent: PeerConsent
   /** Whether it may be written here now. */
   readonly isUsable: boolean
-  /** Its DRBD resource is up on this node, but not promoted. */
+  /** Its DRBD resource is up on this node, but is not promoted or is about to be demoted. */
   readonly isSecondary?: boolean
   /** It accepts writes only with DRBD quorum. */
   readonly needsQuorum?: boolean

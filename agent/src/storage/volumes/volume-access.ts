@@ -22,7 +22,9 @@ export function volumeAccessByName(
         ? seen?.replication?.role === 'Primary'
         : seen?.phase === 'Ready'
       const consent = consentOf(wanted, seen)
-      const isSecondary = seen?.replication?.role === 'Secondary'
+      // A detached replica may be stale, so no VM may start on it before its demotion.
+      const awaitsDemotion = isUsable && wanted.replication?.primary === false
+      const isSecondary = seen?.replication?.role === 'Secondary' || awaitsDemotion
       const needsQuorum = wanted.replication?.quorum === true
       const sizeBytes = seen?.sizeBytes ?? 0
       return [wanted.volume, { consent, isUsable, isSecondary, needsQuorum, sizeBytes }]

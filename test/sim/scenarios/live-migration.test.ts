@@ -1,0 +1,38 @@
+/** A live migration attaches its target early. That must not let the VM start on stale data. */
+import { describe, expect, it } from 'vitest'
+import { runScenario } from '../scenario.ts'
+
+describe.each(['Secondary', 'Primary'])('when a link fails while the target is %s', (role) => {
+  it.each(['rebooted', 'reinstalled', 'fenced'])(
+    'keeps the writes of a source that is %s',
+    (fate) =>
+      runScenario({ drbd: 8 }, async (scenario) => {
+        const { createVm, faults, host, isWriting, run, state, until, wait } = scenario
+        const source = await createVm('web', 2)
+        const volume = () => state().volumes.get('web-root')!.status
+        const target = volume().replicas.find(({ node }) => node !== source)!.node
+
+        await run('MoveVirtualMachine', { name: 'web', toNode: target })
+        await until(() => volume().attachments?.length === 2, 1)
+        await until(() => host(target).replicated.list()[0]?.role === role, 1)
+        const reconnect = faults.cutLink(source, target)
+        await wait(20_000)
+        expect(scenario.guestsOf('web')).toEqual([source])
+
+        const powerOn = faults.powerOff(source)
+        if (fate === 'reinstalled') host(source).eraseSystem()
+        await wait(10_000)
+        if (fate === 'fenced') {
+          await run('ConfirmNodeOff', { node: source, why: 'powered off' })
+          await wait(60_000)
+          // The source has reported its unsent writes, so only --force gives them up.
+          expect(isWriting('web')).toBe(false)
+        }
+        powerOn()
+        await wait(60_000)
+
+        reconnect()
+        await until(() => isWriting('web'))
+      }),
+  )
+})
