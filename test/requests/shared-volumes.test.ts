@@ -65,7 +65,7 @@ it('restarts one under an enforced guarantee, but promises no failover', async (
 it('fails them over to the same node', async () => {
   const node = nodeOf('one')
   cluster.agents.find((agent) => agent.node === node)!.disconnect()
-  for (const agent of cluster.agents) if (agent.node !== node) agent.losePeer(node)
+  for (const agent of cluster.agents) if (agent.node !== node) agent.setReplication([node], true)
   await cluster.wait(40)
   await cluster.call('ConfirmNodeOff', { name: node, reason: 'unplugged' })
   await cluster.wait(10)
