@@ -11,6 +11,7 @@ const OMITTED = {
   'Keelson networks': ['openvswitch-common', 'openvswitch-switch', 'ovn-central', 'ovn-host'],
   LLDP: ['lldpd'],
   'Power fencing': ['fence-agents'],
+  'Self-fencing without the agent': ['systemd'],
 }
 const CALL =
   /(?:\bfile: |(?:find|require|lackOf)Tool\(|\[(?='(?:lv|vg|pv)[a-z]{4,}'))'([\w./-]+)'(?! \|)/g
