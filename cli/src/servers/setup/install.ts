@@ -10,6 +10,7 @@ import type { Server } from './connect.ts'
 import type { DrbdChoice } from './drbd-source.ts'
 import { removeHostNat } from './host-nat.ts'
 import { installDrbd } from './install-drbd.ts'
+import { OVS_DROP_IN, ovsStartDelay } from './ovs-start.ts'
 import type { Planned } from './plan-server.ts'
 import { RECORD_FILE, type Role } from './record.ts'
 
@@ -80,7 +81,10 @@ export async function installSoftware(
   progress.note('installing packages')
   await ensurePackages(host, packagesOf(plan.role), progress.show)
   if (survey.record?.isComplete) return
-  if (plan.role !== 'witness') await host.run(CONFIGURE)
+  if (plan.role !== 'witness') {
+    await host.run(CONFIGURE)
+    await ovsStartDelay.apply(host)
+  }
   progress.note('setting up DRBD')
   await installDrbd(host, server, drbd, progress.show)
   const problem = await checkNextKernel(host)
@@ -90,5 +94,5 @@ export async function installSoftware(
 /** Removes the NAT and the record of a setup. Debian packages stay installed. */
 export async function removeSetup(host: RemoteHost): Promise<void> {
   await removeHostNat(host)
-  await host.run(`rm -f ${RECORD_FILE}; rmdir /etc/keelson 2>/dev/null || true`)
+  await host.run(`rm -f ${OVS_DROP_IN} ${RECORD_FILE}; rmdir /etc/keelson 2>/dev/null || true`)
 }
