@@ -55,6 +55,7 @@ export async function upgradeService(
 
     progress.warn(`${service.subject}: ${errorChain(error)}; rolling back`)
     const outcome = await rollBack(server, service)
+    progress.clear()
     throw new KeelsonError('ABORTED', `the upgrade of ${service.subject} failed, ${outcome}`, {
       details: [
         errorChain(error),
