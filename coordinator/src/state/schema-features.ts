@@ -108,3 +108,6 @@ export const NEW_IN_SCHEMA_22: NewFeatures = {
     return installs ? 'VM that installs the guest agent' : undefined
   },
 }
+
+/** Features that need schema version 23. */
+export const NEW_IN_SCHEMA_23: NewFeatures = {}

@@ -33,6 +33,7 @@ import {
   NEW_IN_SCHEMA_20,
   NEW_IN_SCHEMA_21,
   NEW_IN_SCHEMA_22,
+  NEW_IN_SCHEMA_23,
   type NewFeatures,
 } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
@@ -225,6 +226,8 @@ const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, [
 
 const SCHEMA_22 = additive(NEW_IN_SCHEMA_22, [])
 
+const SCHEMA_23 = additive(NEW_IN_SCHEMA_23, [])
+
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [
   { adds: ['ovsBridge'] },
@@ -345,6 +348,7 @@ const CHANGES: readonly SchemaChange[] = [
   SCHEMA_20,
   SCHEMA_21,
   SCHEMA_22,
+  SCHEMA_23,
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */
