@@ -1,4 +1,4 @@
-# Alerts on a Keelson cluster. `command` is what to look at first; docs/how-to/cluster/monitoring.md has the rest.
+# Alerts on a Keelson cluster. `command` is what to look at first; docs/how-to/operate/monitoring.md has the rest.
 # After a change: make golden writes the rules for Kubernetes.
 groups:
   - name: keelson

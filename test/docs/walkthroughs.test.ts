@@ -40,7 +40,7 @@ describe('after make run', () => {
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
   it('the installation page creates a volume and signs in to the web console', async () => {
-    const [commands = ''] = codeBlocks(readText('docs/how-to/cluster/install.md'))
+    const [commands = ''] = codeBlocks(readText('docs/how-to/install/set-up.md'))
     const { code, stderr, stdout } = await cluster.shell(commands)
     expect(code, stderr).toBe(0)
     expect(stdout).toMatch(/^data +1GiB +Ready/m)
@@ -48,7 +48,7 @@ describe('after make run', () => {
   })
 
   it('the Python example creates a volume in that pool, and reports errors', async () => {
-    const [commands = ''] = codeBlocks(readText('docs/how-to/cluster/api-clients.md'))
+    const [commands = ''] = codeBlocks(readText('docs/how-to/automation/api-clients.md'))
     await expectStep(cluster, commands, 'from-python is ready on')
     await expectStep(cluster, './keelson volume list --match from-python', 'from-python…1GiB…Ready')
     await expectStep(

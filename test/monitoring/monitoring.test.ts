@@ -67,7 +67,7 @@ describe('alerts', () => {
   })
 
   it.each(alerts)('$alert is in the manual', ({ alert }) => {
-    const manual = readFileSync(new URL('../docs/how-to/cluster/monitoring.md', DEPLOY), 'utf8')
+    const manual = readFileSync(new URL('../docs/how-to/operate/monitoring.md', DEPLOY), 'utf8')
     expect(manual).toContain(`\`${alert}\``)
   })
 })

@@ -12,6 +12,6 @@ it('the provider, its test and its page have every kind that apply has', async (
   )
   for (const { type } of kinds) {
     expect(readText('test/opentofu/every-kind.tf')).toContain(`resource "${type}"`)
-    expect(readText('docs/how-to/cluster/opentofu.md')).toContain(`\`${type}\``)
+    expect(readText('docs/how-to/automation/opentofu.md')).toContain(`\`${type}\``)
   }
 })

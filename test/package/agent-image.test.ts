@@ -35,6 +35,6 @@ it('installs those packages, except for the features that the manual rules out',
   const present = [...ESSENTIAL, ...installed]
   const missing = new Set([...PACKAGE_OF.values()].filter((name) => !present.includes(name)))
   expect(missing).toEqual(new Set(Object.values(OMITTED).flat()))
-  const page = readFileSync('docs/how-to/cluster/talos.md', 'utf8')
+  const page = readFileSync('docs/how-to/install/talos.md', 'utf8')
   for (const feature of Object.keys(OMITTED)) expect(page).toContain(`| ${feature}`)
 })

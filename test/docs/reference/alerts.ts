@@ -21,7 +21,7 @@ export function alertsPage(): Page {
     title: 'Alerts',
     source: SOURCE,
     blocks: [
-      'See [monitoring](../how-to/cluster/monitoring.md#alerts) for how to load these rules and respond to each alert.',
+      'See [monitoring](../how-to/operate/monitoring.md#alerts) for how to load these rules and respond to each alert.',
       ...groups.flatMap(({ rules }) => rules).flatMap(alertSection),
     ],
   }

@@ -29,7 +29,7 @@ export function apiPages(api: Api): Page[] {
     title: 'API reference',
     source: 'proto/keelson/v1',
     blocks: [
-      'Call the services of the package `keelson.v1` with a [gRPC client](../../how-to/cluster/api-clients.md) or as [JSON over HTTP](../http-api.md). Each method lists the [roles](../../how-to/cluster/access-control.md) that can call it.',
+      'Call the services of the package `keelson.v1` with a [gRPC client](../../how-to/automation/api-clients.md) or as [JSON over HTTP](../http-api.md). Each method lists the [roles](../../how-to/security/access-control.md) that can call it.',
       table(
         ['Service', 'Description'],
         services.map((one) => [linkTo(one), api.commentOf(one)]),

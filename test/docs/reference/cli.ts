@@ -22,7 +22,7 @@ export async function cliPages(): Promise<Page[]> {
     title: 'CLI reference',
     source: 'cli/src/commands',
     blocks: [
-      'See also [how to use the command line](../../how-to/cluster/command-line.md) and the [exit codes](../exit-codes.md).',
+      'See also [how to use the command line](../../how-to/operate/command-line.md) and the [exit codes](../exit-codes.md).',
       ...[...groups].flatMap(([heading, members]) => [
         `## ${heading}`,
         table(

@@ -34,7 +34,7 @@ export async function metricsPage(api: Api): Promise<Page> {
     title: 'Metrics',
     source: 'coordinator/src/telemetry/metrics and proto/keelson/v1/hardware.proto',
     blocks: [
-      'See [monitoring](../how-to/cluster/monitoring.md) for how to scrape these metrics. A metric with no values is omitted.',
+      'See [monitoring](../how-to/operate/monitoring.md) for how to scrape these metrics. A metric with no values is omitted.',
       '## Coordinator',
       'Every coordinator exports these metrics.',
       table(TITLES, rowsOf(standby)),

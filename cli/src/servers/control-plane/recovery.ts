@@ -38,13 +38,13 @@ export async function whyNotRecover(
 ): Promise<string | undefined> {
   const { address, state } = server
   if (state.hasOtherEtcd || state.hasEmbeddedStore || (!state.isManaged && state.clusterId !== ''))
-    return 'its store was set up by hand; see docs/how-to/cluster/external-etcd.md'
+    return 'its store was set up by hand; see docs/how-to/install/external-etcd.md'
   if (!hasBackup && !state.hasEtcdData)
     return 'it has no etcd data; name a surviving member, or pass --backup'
   const others = state.knownVoters.filter((one) => one !== address)
   if (!state.isRecovering && (await readEtcd([server])))
     return hasBackup
-      ? 'etcd has a quorum; see docs/how-to/cluster/high-availability.md#restore-a-backup-to-etcd'
+      ? 'etcd has a quorum; see docs/how-to/install/high-availability.md#restore-a-backup-to-etcd'
       : 'etcd has a quorum; for a failed server, use keelson cluster coordinator replace'
   const isOpen = await inParallel(others, (other) => canConnect(server, other, ETCD_PEER_PORT))
   const running = others.filter((_, index) => isOpen[index])

@@ -61,7 +61,7 @@ export function createBmcs({ admission, fencers, pipeline }: PowerDeps): Bmcs {
     const configured = fencers.of(node)
     if (!findNode(pipeline.state, node).status.power && configured.length === 0)
       throw new KeelsonError('FAILED_PRECONDITION', `no fencer is configured for node "${node}"`, {
-        details: ["add the node's BMC to keelson-fencer: see docs/how-to/cluster/fencing.md"],
+        details: ["add the node's BMC to keelson-fencer: see docs/how-to/operate/fencing.md"],
       })
     return configured.filter(({ name }) => name !== node)
   }

@@ -260,7 +260,7 @@ function explain(
     return new KeelsonError(code, 'etcd has reached its space quota and rejects writes', {
       cause: error,
       details: [
-        'compact, defragment, disarm: docs/how-to/cluster/high-availability.md#free-space-in-etcd',
+        'compact, defragment, disarm: docs/how-to/install/high-availability.md#free-space-in-etcd',
       ],
     })
   // The end of a connection does not say whose certificate it was for.

@@ -71,7 +71,7 @@ export async function checkOneCluster(client: EtcdClient): Promise<void> {
   throw new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [
       "etcd ignores --initial-cluster once it has data, and Debian's package starts it on installation",
-      'to join the members: docs/how-to/cluster/external-etcd.md#separate-etcd-clusters',
+      'to join the members: docs/how-to/install/external-etcd.md#separate-etcd-clusters',
     ],
   })
 }

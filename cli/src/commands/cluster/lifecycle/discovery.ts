@@ -117,7 +117,7 @@ export function requireManaged({ etcd, listed, status }: ControlPlane): EtcdView
     })
   if (listed.every(({ server }) => !server)) listed.forEach(requireLogin)
   throw new KeelsonError('FAILED_PRECONDITION', "this cluster's etcd was set up by hand", {
-    details: ['change its members with etcdctl: docs/how-to/cluster/external-etcd.md'],
+    details: ['change its members with etcdctl: docs/how-to/install/external-etcd.md'],
   })
 }
 

@@ -148,7 +148,7 @@ async function deliver(
     'FAILED_PRECONDITION',
     `the cluster runs ${status.version}, which is newer than ${version}`,
     {
-      details: ['to downgrade: docs/how-to/cluster/upgrade.md#downgrade'],
+      details: ['to downgrade: docs/how-to/operate/upgrade.md#downgrade'],
     },
   )
 }
