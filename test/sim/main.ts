@@ -1,16 +1,11 @@
 /** `make sim`: many seeds, or one with its history. */
 import { mkdirSync, writeFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { runTasks } from './jobs.ts'
+import { MIXES } from './mixes.ts'
 import { OPERATIONS } from './overlapping/operations.ts'
-import { simulateOverlapping } from './overlapping/simulate.ts'
-import { simulate, type Verdict } from './simulate.ts'
-
-const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => Promise<Verdict>>> = {
-  overlapping: simulateOverlapping,
-  safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
-  sequential: simulate,
-}
 
 const { values } = parseArgs({
   options: {
@@ -19,14 +14,16 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '100' },
     'fault-seconds': { type: 'string', default: '120' },
     from: { type: 'string', default: '1' },
+    /** Seeds to run at a time, or 0 for one per CPU. */
+    jobs: { type: 'string', default: '1' },
     /** Seeds to run instead of a range, such as `68,74`. */
     only: { type: 'string' },
     /** A directory that gets the trace of each failed seed. */
     traces: { type: 'string' },
   },
 })
-const runSeed = MIXES[values.mix]
-if (!runSeed) throw new Error(`unknown mix "${values.mix}": use ${Object.keys(MIXES).join(' or ')}`)
+const { mix } = values
+if (!MIXES[mix]) throw new Error(`unknown mix "${mix}": use ${Object.keys(MIXES).join(' or ')}`)
 
 const faultSeconds = Number(values['fault-seconds'])
 const seeds =
@@ -37,14 +34,15 @@ const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 const neverStarted = new Set(Object.keys(OPERATIONS))
 const failed: number[] = []
 let writes = 0
-for (const seed of seeds) {
-  const verdict = await runSeed(seed, faultSeconds * 1_000)
+
+const tasks = seeds.map((seed) => ({ mix, seed, faultMs: faultSeconds * 1_000 }))
+await runTasks(tasks, Number(values.jobs) || availableParallelism(), (seed, verdict) => {
   writes += verdict.writes
   for (const kind of verdict.operations) neverStarted.delete(kind)
 
   if (values.seed !== undefined) print(verdict.trace.join('\n'))
   else if (seed % 50 === 0) process.stderr.write(`reached seed ${seed}\n`)
-  if (verdict.problems.length === 0) continue
+  if (verdict.problems.length === 0) return
 
   failed.push(seed)
   for (const problem of verdict.problems) print(`seed ${seed}: ${problem}`)
@@ -52,13 +50,11 @@ for (const seed of seeds) {
     mkdirSync(values.traces, { recursive: true })
     writeFileSync(join(values.traces, `${seed}.txt`), verdict.trace.join('\n'))
   }
-}
+})
 
 print(`simulated ${seeds.length} seeds: ${writes} acknowledged writes, ${failed.length} failed`)
 if (neverStarted.size > 0) print(`operations that no seed started: ${[...neverStarted].join(', ')}`)
 if (failed.length > 0) {
-  print(
-    `to see a history: make sim MIX=${values.mix} FAULT_SECONDS=${faultSeconds} SEED=${failed[0]}`,
-  )
+  print(`to see a history: make sim MIX=${mix} FAULT_SECONDS=${faultSeconds} SEED=${failed[0]}`)
   process.exitCode = 1
 }

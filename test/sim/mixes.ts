@@ -1,0 +1,11 @@
+/** The kinds of random run, as described in README.md. */
+import { simulateOverlapping } from './overlapping/simulate.ts'
+import { simulate, type Verdict } from './simulate.ts'
+
+/** Each runs one seed, with faults for `faultMs`. */
+export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => Promise<Verdict>>> =
+  {
+    overlapping: simulateOverlapping,
+    safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
+    sequential: simulate,
+  }
