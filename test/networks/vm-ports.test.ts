@@ -1,4 +1,5 @@
 /** VM ports on a real Open vSwitch with the userspace datapath. */
+import { readFileSync } from 'node:fs'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { expect, it, onTestFinished } from 'vitest'
 import { createTestSwitch } from '../../agent/src/networks/bridges/switch-fixture.ts'
@@ -37,4 +38,31 @@ it("forwards a VM's packets after a restart has replaced its link", async () => 
     await expect.poll(broadcast, { message }).toBeGreaterThan(before)
     ovs.ip('link', 'delete', tapDeviceName(nic))
   }
+})
+
+it('leaves a tap device up that was set up while the switch opened it', async () => {
+  const ovs = await createTestSwitch()
+  onTestFinished(() => ovs.stop())
+  await ovs.start('server')
+  // The daemon binds a packet socket between reading and writing a device's flags.
+  await ovs.start('daemon', ['strace', '-D', '--trace=bind', '--inject=bind:delay_enter=1s'])
+  ovs.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+
+  const ports = openVmSwitchPorts(ovs.runner, ovs.socket)
+  const { signal } = new AbortController()
+  const nic = { bridge: 'br0', macAddress: '02:00:00:00:00:01', port: '' } as InterfaceSpec
+  const link = tapDeviceName(nic)
+
+  const packetSockets = (): string => readFileSync(`/proc/${ovs.pid}/net/packet`, 'utf8')
+
+  await ports.plug([nic], signal)
+  const before = packetSockets()
+  ovs.ip('tuntap', 'add', link, 'mode', 'tap')
+  await expect.poll(packetSockets).not.toBe(before)
+  ovs.ip('link', 'set', link, 'up')
+  await ports.setUp([nic], signal)
+
+  ovs.vsctl('wait-until', 'Interface', link, 'ofport>0')
+  const [{ flags }] = JSON.parse(ovs.ip('-j', 'link', 'show', link))
+  expect(flags).toEqual(expect.arrayContaining(['UP', 'PROMISC']))
 })

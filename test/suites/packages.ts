@@ -87,6 +87,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['swtpm', 'swtpm', ['test/lab/scenarios/luks']],
   ['sfdisk', 'fdisk', [TALOS_GUEST, TENANT_CLUSTER, 'test/lab/scenarios/autoactivation']],
   ['etcdctl', 'etcd-client', ['test/lab/scenarios/talos-etcd']],
+  ['strace', 'strace', ['test/networks/vm-ports']],
   ['faketime', 'faketime', ['test/chaos']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],
   ['socat', 'socat', ['test/kubernetes/operators/bundles', 'test/lab/uml']],

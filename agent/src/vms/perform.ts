@@ -97,9 +97,11 @@ export async function performStep(
       await system.createConsoleDirectory()
       if (wanted?.firmwareVolume)
         await firmware.restore(uid, wanted.firmwareVolume, wanted.firmware)
-      await plugs.plug((wanted?.interfaces ?? []).filter(isOurs), signal)
+      const interfaces = (wanted?.interfaces ?? []).filter(isOurs)
+      await plugs.plug(interfaces, signal)
       await power('start', 'Running')
-      return noteStart(clock.now())
+      await noteStart(clock.now())
+      return plugs.setUp(interfaces, signal)
     }
     case 'AskToStop':
       // Written first: a guest that cannot even be asked is switched off in time all the same.
@@ -179,7 +181,8 @@ export async function performStep(
       return libvirt.call(signal, 'setvcpus', uid, String(step.vcpus), '--live')
     case 'PlugCard':
       await plugs.plug([step.card].filter(isOurs), signal)
-      return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+      await libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+      return plugs.setUp([step.card].filter(isOurs), signal)
     case 'UnplugCard': {
       const { link, macAddress, type } = step.card
       // First: what is not to reach a network any more does not, whatever the guest does.

@@ -13,6 +13,8 @@ import { tapDeviceName } from './libvirt/index.ts'
 export interface VmSwitchPorts {
   /** Plugs in what libvirt does not; raises UNAVAILABLE while there is no such bridge. */
   plug(interfaces: readonly InterfaceSpec[], signal: AbortSignal): Promise<void>
+  /** Sets the tap devices up, once libvirt has created them and the switch has opened them. */
+  setUp(interfaces: readonly InterfaceSpec[], signal: AbortSignal): Promise<void>
   /** Takes links out, if they are there. */
   unplug(links: readonly string[], signal: AbortSignal): Promise<void>
 }
@@ -53,6 +55,26 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
         ]
       })
       return change(commands, signal)
+    },
+    async setUp(interfaces, signal) {
+      // The userspace datapath reads a new device's flags, and later writes them back with PROMISC.
+      // If libvirt sets the device up in between, that sets it down again.
+      const links = interfaces.map(tapDeviceName)
+      const untilOpened = links.map((link) => ['wait-until', 'Interface', link, 'ofport>0'])
+      // A daemon that is down reads the final flags when it starts.
+      await change(untilOpened, signal).catch(() => signal.throwIfAborted())
+
+      for (const link of links) {
+        // The device is gone if the guest has stopped already.
+        const args = ['link', 'set', link, 'up']
+        await runner.run({
+          file: 'ip',
+          args,
+          timeoutMs: TIMEOUT_MS,
+          signal,
+          acceptExitCodes: [0, 1],
+        })
+      }
     },
     async unplug(links, signal) {
       if (links.length === 0 || !(await findTool('ovs-vsctl'))) return

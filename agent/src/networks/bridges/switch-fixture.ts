@@ -27,7 +27,7 @@ export interface TestSwitch {
   readonly runner: CommandRunner
   readLinks(servers: readonly string[]): Promise<NodeLinks>
   /** Starts server or daemon; returns when it answers. */
-  start(which: 'server' | 'daemon'): Promise<void>
+  start(which: 'server' | 'daemon', daemonWrapper?: readonly string[]): Promise<void>
   /** As `kill -9`. */
   kill(which: 'server' | 'daemon'): Promise<void>
   stop(): Promise<void>
@@ -85,7 +85,7 @@ export async function createTestSwitch(): Promise<TestSwitch> {
         servers,
         clock: systemClock,
       }),
-    async start(which) {
+    async start(which, daemonWrapper = []) {
       const answers = join(directory, `${which}.ctl`)
       // Left behind by one that was killed.
       rmSync(answers, { force: true })
@@ -96,10 +96,14 @@ export async function createTestSwitch(): Promise<TestSwitch> {
               env,
               stdio: 'ignore',
             })
-          : spawn('nsenter', [...inside, 'ovs-vswitchd', `unix:${socket}`, control], {
-              env,
-              stdio: 'ignore',
-            })
+          : spawn(
+              'nsenter',
+              [...inside, ...daemonWrapper, 'ovs-vswitchd', `unix:${socket}`, control],
+              {
+                env,
+                stdio: 'ignore',
+              },
+            )
       running.set(which, child)
       await until(() => existsSync(answers))
     },

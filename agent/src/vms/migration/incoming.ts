@@ -94,6 +94,11 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     throw new KeelsonError('PERMISSION_DENIED', 'the target node does not expect this VM yet')
   }
 
+  async function switchedInterfaces({ interfaces }: VmSpec): Promise<VmSpec['interfaces']> {
+    const bridges = await system.kernelBridges(interfaces)
+    return interfaces.filter(({ bridge }) => !bridges.has(bridge))
+  }
+
   /** Has everything ready that the guest finds here. */
   async function makeReady({ order, spec, uid }: Guest): Promise<TargetReadiness> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal.signal), notebook.read(uid)])
@@ -108,8 +113,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
     for (const disk of spec.disks) await system.prepareIncomingDisk(disk)
     await system.createConsoleDirectory()
-    const bridges = await system.kernelBridges(spec.interfaces)
-    const own = spec.interfaces.filter(({ bridge }) => !bridges.has(bridge))
+    const own = await switchedInterfaces(spec)
     await plugs.plug(own, signal.signal)
     await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapDeviceName) })
     return { sizesBytes: Object.fromEntries(await system.volumeSizes(volumesOf(spec))) }
@@ -132,6 +136,11 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       await notebook.write(uid, before)
       throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     })
+
+    // The handover is complete, so it neither waits for the switch nor fails with it.
+    void switchedInterfaces(spec)
+      .then((interfaces) => plugs.setUp(interfaces, signal.signal))
+      .catch(warn)
   }
 
   /** Called by a source node that may already have handed the VM over, but would not do so now. */
