@@ -9,6 +9,7 @@ const DRBD_9 = [
   'interrupted-moves',
   'quorum',
   'random-faults',
+  'replica-safety',
   'transitions',
 ].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 const DRBD_8 = ['suspend', 'unsent-writes'].map((name) => `test/lab/scenarios/${name}.lab.ts`)

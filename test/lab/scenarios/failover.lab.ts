@@ -4,6 +4,7 @@ import { askerOf, untilPhase } from '../../machines/life.ts'
 import type { LabCluster } from '../cluster.ts'
 import { type Lab, type LabHost, startLab } from '../index.ts'
 import { createCounterVolume, startVmCluster, untilCounting, VM_NODES } from './counter.ts'
+import { isolate, rejoin } from './partitions.ts'
 import { isEqual } from './replicas.ts'
 
 const started = new AsyncDisposableStack()
@@ -43,30 +44,46 @@ it('live-migrates a guest that writes', async () => {
   await expectLiveMigration(first, partitioned)
 })
 
-it('restarts it elsewhere with every acknowledged write when its node is partitioned', async () => {
+/** Records the writes that the guest acknowledges on its serial console. */
+async function recordAcknowledgements(host: LabHost): Promise<void> {
   await cluster.untilVolume('root', isEqual)
-  await partitioned.ok('socat -u UNIX:$(echo /run/keelson/machines/*.console) - >/run/acks &')
-  await partitioned.waitFor('[ $(wc -l </run/acks) -gt 10 ]')
-  await setConnected(partitioned, false)
+  await host.ok('socat -u UNIX:$(echo /run/keelson/machines/*.console) - >/run/acks &')
+  await host.waitFor('[ $(wc -l </run/acks) -gt 10 ]')
+}
 
-  const isElsewhere = ({ node }: { node: string }): boolean => node !== partitioned.name
-  successor = lab.host((await untilPhase(ask, 'web', 'RUNNING', isElsewhere)).node)
+/** Waits until the VM runs only on another node, with all acknowledged writes; returns that node. */
+async function expectFailover(from: LabHost): Promise<LabHost> {
+  const isElsewhere = ({ node }: { node: string }): boolean => node !== from.name
+  const to = lab.host((await untilPhase(ask, 'web', 'RUNNING', isElsewhere)).node)
+
   // A killed QEMU waits for its suspended I/O, but has no vCPU thread any more.
-  expect(await partitioned.ok('ps -eLo comm')).not.toMatch(/TCG|KVM/)
-  const last = await partitioned.ok("grep -axE '[0-7]{11}' /run/acks | tail -n 1")
-  const { bootCount, surprises } = await untilCounting(successor)
+  expect(await from.ok('ps -eLo comm')).not.toMatch(/TCG|KVM/)
+
+  const last = await from.ok("grep -axE '[0-7]{11}' /run/acks | tail -n 1")
+  const { bootCount, surprises } = await untilCounting(to)
   expect(surprises).toBe(0)
   // One more write may have reached the replicas without being acknowledged.
   expect(bootCount - Number.parseInt(last, 8)).toBeOneOf([0, 1])
+  return to
+}
+
+async function untilRejoined(host: LabHost): Promise<void> {
+  await host.waitFor(`
+    ! pgrep qemu-system && drbdadm role root | grep -x Secondary &&
+      [ $(drbdsetup status root | grep -c disk:UpToDate) = 3 ]`)
+  await cluster.untilVolume('root', isEqual)
+}
+
+it('restarts it elsewhere with every acknowledged write when its node is partitioned', async () => {
+  await recordAcknowledgements(partitioned)
+  await setConnected(partitioned, false)
+  successor = await expectFailover(partitioned)
 })
 
 it('lets the old node rejoin without a reboot, and run the guest again', async () => {
   await setConnected(partitioned, true)
   await cluster.untilNode(partitioned.name, 'ONLINE')
-  await partitioned.waitFor(`
-    ! pgrep qemu-system && drbdadm role root | grep -x Secondary &&
-      [ $(drbdsetup status root | grep -c disk:UpToDate) = 3 ]`)
-  await cluster.untilVolume('root', isEqual)
+  await untilRejoined(partitioned)
   // The old node must first report that it has removed its instance of the VM.
   const dryRun = ['vm', 'move', 'web', '--to', partitioned.name, '--dry-run']
   await expect.poll(() => cluster.run(...dryRun), { interval: 5_000 }).toMatchObject({ code: 0 })
@@ -74,10 +91,28 @@ it('lets the old node rejoin without a reboot, and run the guest again', async (
   expect((await cluster.run('event', 'list')).stdout).not.toMatch(/SplitBrain|NodeRebooted/)
 })
 
+it('reports the VM as not ready and restarts it when only replication fails', async () => {
+  await recordAcknowledgements(partitioned)
+  isolate(lab, partitioned.name)
+
+  const notReady = expect.objectContaining({
+    type: 'Ready',
+    status: 'CONDITION_STATUS_FALSE',
+    message: expect.stringContaining('quorum'),
+  })
+  await expect
+    .poll(async () => (await ask('vm show web')).virtualMachine.status)
+    .toMatchObject({ node: partitioned.name, conditions: expect.arrayContaining([notReady]) })
+  successor = await expectFailover(partitioned)
+
+  rejoin(lab, partitioned.name)
+  await untilRejoined(partitioned)
+})
+
 it('leaves three identical replicas', async () => {
   await ask('vm update web --run-policy halted')
   // The guest ignores the power button.
-  await partitioned.waitFor('pkill qemu-system; drbdadm role root | grep -x Secondary')
+  await successor.waitFor('pkill qemu-system; drbdadm role root | grep -x Secondary')
   const read = 'dd if=$(drbdadm sh-ll-dev root) bs=1M count=16 iflag=direct status=none | md5sum'
   const sums = await Promise.all(lab.hosts.map((host) => host.ok(`set -o pipefail; ${read}`)))
   expect(new Set(sums).size).toBe(1)

@@ -1,0 +1,92 @@
+/** Overlapping faults on DRBD 9 that the rule in docs/explanation/replica-safety.md withstands. */
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { OUTSIDE } from '../lab.ts'
+import { readSum, write } from './data.ts'
+import { isolate, rejoin } from './partitions.ts'
+import { connectedTo, diskfulNodes, isEqual } from './replicas.ts'
+import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
+
+let storage: StorageCluster
+beforeAll(async () => {
+  storage = await startStorageCluster('replica-safety', { poolKind: 'FILE_THIN' })
+  await storage.keelson('cluster settings set replication.heal-after=1h')
+})
+afterAll(() => storage?.[Symbol.asyncDispose]())
+
+/** Runs a command that must fail, and returns its message. */
+async function refusalOf(command: string): Promise<string> {
+  const { code, stderr } = await storage.cluster.run(...command.split(' '))
+  expect(code, command).not.toBe(0)
+  return stderr
+}
+
+it('refuses a second writer after a detach that the first never acknowledged', async () => {
+  const { cluster, keelson, lab } = storage
+  await keelson('volume create silent --size 16MiB --class pair --no-tie-breaker')
+  const [first = '', second = ''] = diskfulNodes(await cluster.untilVolume('silent', isEqual))
+  const writer = lab.host(first)
+
+  // The node still receives the attachment, but cannot report its promotion.
+  await writer.ok(`ip route add blackhole ${OUTSIDE}`)
+  lab.cut(first, second)
+  await keelson(`volume attach silent --node ${first} --no-wait`)
+  await writer.waitFor(
+    'drbdadm role silent | grep -x Primary && [ -e /run/keelson/volumes/silent ]',
+  )
+  await writer.setControlLink(false)
+  await keelson('volume detach silent --no-wait')
+
+  const attachElsewhere = `volume attach silent --node ${second} --no-wait`
+  expect(await refusalOf(attachElsewhere)).toContain(first)
+  const sum = await write(writer, 'silent', 'after the detach')
+  await cluster.untilNode(first, 'OFFLINE')
+  expect(await refusalOf(attachElsewhere)).toContain('may still write')
+  expect(await lab.host(second).ok('drbdadm role silent')).toContain('Secondary')
+
+  await writer.ok(`ip route delete blackhole ${OUTSIDE}`)
+  await writer.setControlLink(true)
+  lab.heal(first, second)
+  await cluster.untilVolume('silent', isEqual)
+  await storage.takeOver('silent', second)
+  expect(await readSum(lab.host(second), 'silent')).toBe(sum)
+
+  await keelson('volume detach silent')
+  await keelson('volume delete silent')
+})
+
+it('keeps the only current replica until a move has copied its writes', async () => {
+  const { cluster, keelson, lab } = storage
+  await keelson('volume create alone --size 16MiB --class pair')
+  const [current = '', stale = ''] = diskfulNodes(await cluster.untilVolume('alone', isEqual))
+  const tiebreaker = lab.hosts.find(({ name }) => name !== current && name !== stale)!.name
+  await storage.takeOver('alone', current)
+  await write(lab.host(current), 'alone', 'on both replicas')
+
+  let sum = ''
+  await storage.whilePoweredOff(stale, async () => {
+    sum = await write(lab.host(current), 'alone', 'on one replica')
+    isolate(lab, current)
+  })
+  await cluster.untilVolume('alone', connectedTo(stale, true))
+
+  // An empty replica on the tiebreaker's node would give the stale one quorum.
+  const move = `volume move alone --from ${current} --to ${tiebreaker}`
+  const reason = `${current} may have writes that ${stale} lacks`
+  expect(await refusalOf(`${move} --no-wait`)).toContain(reason)
+
+  await keelson('volume detach alone --no-wait')
+  await storage.whilePoweredOff(current, async () => {
+    expect(await refusalOf(`volume attach alone --node ${stale} --no-wait`)).toContain(current)
+  })
+  expect(await refusalOf(`${move} --no-wait`)).toContain(current)
+
+  rejoin(lab, current)
+  await cluster.untilVolume('alone', isEqual)
+  await keelson(move)
+  const moved = await cluster.untilVolume('alone', (found) => !found.status.move && isEqual(found))
+  expect(diskfulNodes(moved).sort()).toEqual([stale, tiebreaker].sort())
+
+  await storage.takeOver('alone', tiebreaker)
+  expect(await readSum(lab.host(tiebreaker), 'alone')).toBe(sum)
+  await storage.expectEqualBytes('alone')
+})
