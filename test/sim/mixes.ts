@@ -1,5 +1,6 @@
 /** The kinds of random run, as described in README.md. */
 import { simulateOverlapping } from './overlapping/simulate.ts'
+import { STORAGE_MIX } from './overlapping/storage-mix.ts'
 import { simulate, type Verdict } from './simulate.ts'
 
 /** Each runs one seed, with faults for `faultMs`. */
@@ -7,5 +8,6 @@ export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => P
   {
     overlapping: simulateOverlapping,
     safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
+    storage: (seed, faultMs) => simulateOverlapping(seed, faultMs, { mix: STORAGE_MIX }),
     sequential: simulate,
   }

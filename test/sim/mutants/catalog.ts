@@ -44,19 +44,23 @@ export const GUARDS = {
 /** The name of a guard. */
 export type GuardName = keyof typeof GUARDS
 
-/** The guards that each bug disables. */
-export const MUTANTS: Readonly<Record<string, readonly GuardName[]>> = {
-  'remove the last up-to-date replica': ['whyNotRemovable'],
-  'ignore missed writes': ['replicasNewerThan'],
-  'attach beside an unfenced writer': ['requireUnused'],
-  'start a VM before the old node releases it': ['findHolder'],
-  'fail over without the delay': ['failoverDelayMs'],
-  'take every offline node for powered off': ['isConfirmedOff'],
-  'accept a replicating node as dead': ['refuseStillReplicating'],
-  'end an offline move before its transfer': ['isTransferred'],
-  'assume that an offline writer lacks quorum': ['areWritesReplicated'],
-  'delete a lost node without consent': ['isLastCopy'],
-  'never self-fence': ['startWatchdog'],
-  'forget a writer at its detach': ['hasReleased'],
-  'change voters beside a stale replica': ['whyMembershipFrozen', 'requireCurrentReplica'],
+/** The guards that each bug disables, by the mix that has to find it. */
+export const MUTANTS: Readonly<Record<string, Record<string, readonly GuardName[]>>> = {
+  storage: {
+    'remove the last up-to-date replica': ['whyNotRemovable'],
+    'ignore missed writes': ['replicasNewerThan'],
+    'attach beside an unfenced writer': ['requireUnused'],
+    'take every offline node for powered off': ['isConfirmedOff'],
+    'assume that an offline writer lacks quorum': ['areWritesReplicated'],
+    'delete a lost node without consent': ['isLastCopy'],
+    'forget a writer at its detach': ['hasReleased'],
+    'change voters beside a stale replica': ['whyMembershipFrozen', 'requireCurrentReplica'],
+  },
+  safety: {
+    'start a VM before the old node releases it': ['findHolder'],
+    'fail over without the delay': ['failoverDelayMs'],
+    'accept a replicating node as dead': ['refuseStillReplicating'],
+    'end an offline move before its transfer': ['isTransferred'],
+    'never self-fence': ['startWatchdog'],
+  },
 }

@@ -9,7 +9,7 @@ const VIOLATION = /^(lost writes|stale data|stale replica|two writers|two guests
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: 'string', default: '100' },
+    seeds: { type: 'string', default: '300' },
     from: { type: 'string', default: '1' },
     /** A regular expression that selects mutants by name. */
     only: { type: 'string', default: '' },
@@ -18,10 +18,18 @@ const { values } = parseArgs({
 const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 
 instrumentGuards()
-const { simulateOverlapping } = await import('../overlapping/simulate.ts')
+const { MIXES } = await import('../mixes.ts')
 if (unwrapped.size > 0) throw new Error(`update the files of these guards: ${[...unwrapped]}`)
 
+const unreached = new Set(Object.keys(GUARDS))
+
+function fail(line: string): void {
+  print(line)
+  process.exitCode = 1
+}
+
 async function findViolation(
+  mix: string,
   seed: number,
   guards: readonly GuardName[],
 ): Promise<string | undefined> {
@@ -29,34 +37,38 @@ async function findViolation(
   disabled.clear()
   for (const guard of guards) disabled.add(guard)
 
-  const { problems } = await simulateOverlapping(seed, FAULT_MS, { isSafetyOnly: true })
+  const { problems } = await MIXES[mix]!(seed, FAULT_MS)
   return problems.find((problem) => VIOLATION.test(problem))
 }
 
-const survivors = new Map(Object.entries(MUTANTS).filter(([name]) => name.match(values.only)))
-const unreached = new Set(Object.keys(GUARDS))
-const first = Number(values.from)
+/** Runs the seeds of a mix until each of its mutants is found. */
+async function hunt(mix: string, survivors: Map<string, readonly GuardName[]>): Promise<void> {
+  const first = Number(values.from)
 
-for (let seed = first; seed < first + Number(values.seeds) && survivors.size > 0; seed++) {
-  const ownViolation = await findViolation(seed, [])
-  for (const guard of reached) unreached.delete(guard)
-  if (ownViolation) {
-    print(`seed ${seed} fails without a mutant (MIX=safety): ${ownViolation}`)
-    process.exitCode = 1
-    continue
+  for (let seed = first; seed < first + Number(values.seeds) && survivors.size > 0; seed++) {
+    const run = `MIX=${mix} SEED=${seed}`
+    const ownViolation = await findViolation(mix, seed, [])
+    for (const guard of reached) unreached.delete(guard)
+    if (ownViolation) {
+      fail(`${run} fails without a mutant: ${ownViolation}`)
+      continue
+    }
+
+    // A run is deterministic, so disabling a guard that never objected would change nothing.
+    const candidates = [...survivors].filter(([, guards]) => guards.some((one) => reached.has(one)))
+    for (const [name, guards] of candidates) {
+      const violation = await findViolation(mix, seed, guards)
+      if (!violation) continue
+
+      survivors.delete(name)
+      print(`${run} finds "${name}": ${violation}`)
+    }
   }
 
-  // A run is deterministic, so disabling a guard that never objected would change nothing.
-  const candidates = [...survivors].filter(([, guards]) => guards.some((one) => reached.has(one)))
-  for (const [name, guards] of candidates) {
-    const violation = await findViolation(seed, guards)
-    if (!violation) continue
-
-    survivors.delete(name)
-    print(`seed ${seed} finds "${name}": ${violation}`)
-  }
+  for (const name of survivors.keys()) fail(`none of ${values.seeds} seeds finds "${name}"`)
 }
 
-for (const name of survivors.keys()) print(`none of ${values.seeds} seeds finds "${name}"`)
+for (const [mix, mutants] of Object.entries(MUTANTS)) {
+  await hunt(mix, new Map(Object.entries(mutants).filter(([name]) => name.match(values.only))))
+}
 print(`guards that no seed reached: ${[...unreached].join(', ') || 'none'}`)
-if (survivors.size > 0) process.exitCode = 1

@@ -18,6 +18,13 @@ export interface Run extends Cluster {
   newName(prefix: string): string
 }
 
+/** The workloads and faults of a kind of run. */
+export interface Mix {
+  drawVms(rng: Rng): string[]
+  /** Injects faults and sends commands until the run's signal aborts. */
+  startActors(run: Run): Promise<unknown>
+}
+
 /** One of the items, which must not be empty. */
 export function pick<T>(rng: Rng, items: readonly T[]): T {
   return items[Math.floor(rng.next() * items.length)]!
@@ -31,6 +38,15 @@ export function anyNode({ world }: Run): string {
 /** Waits for up to `maxMs`, and no longer than faults occur. */
 export function pause({ signal, world }: Run, maxMs: number): Promise<void> {
   return sleep(world.clock, world.rng.next() * maxMs, signal).catch(() => undefined)
+}
+
+/** Takes a step after each pause, for as long as faults occur. */
+export async function repeat(run: Run, maxGapMs: number, step: () => Promise<void>): Promise<void> {
+  for (;;) {
+    await pause(run, maxGapMs)
+    if (run.signal.aborted) return
+    await step()
+  }
 }
 
 /**

@@ -7,7 +7,7 @@ import { deleteDestroyedNode, deleteVolumes, finishTransfers, releaseVolumes } f
 import { FAULTS } from './faults.ts'
 import { checkMajority, checkRepaired } from './liveness.ts'
 import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
-import { anyNode, drawSubset, pause, pick, type Run } from './run.ts'
+import { anyNode, drawSubset, type Mix, pause, pick, type Run, repeat } from './run.ts'
 
 const ACTIONS = { ...OPERATIONS, ...COMMANDS }
 const STEP_MS = 2_000
@@ -19,13 +19,15 @@ const FAILOVER_MS = 50_000
 /** How long a check must keep passing. By then, every node has noticed the last change. */
 const STABLE_MS = 10_000
 
+const GENERAL_MIX: Mix = { drawVms: (rng) => pick(rng, [['web'], ['web', 'db']]), startActors }
+
 let runs = 0
 
 /** Runs a seed, and stops at its first problem. */
 export async function simulateOverlapping(
   seed: number,
   faultMs: number,
-  { isSafetyOnly = false } = {},
+  { isSafetyOnly = false, mix = GENERAL_MIX } = {},
 ): Promise<Verdict> {
   const nodes = pick(seededRng(~seed), [3, 3, 4, 4, 5])
   const cluster = await startCluster(seed, { nodes })
@@ -38,14 +40,14 @@ export async function simulateOverlapping(
     signal: end.signal,
     isSafetyOnly,
     volumes: ['v1', 'v2'],
-    vms: pick(world.rng, [['web'], ['web', 'db']]),
+    vms: mix.drawVms(world.rng),
     newName: (prefix) => `${prefix}-${++names}`,
   }
 
   const onCrash = (error: unknown): void =>
     world.report(`unexpected: ${error instanceof Error ? error.stack : error}`)
   process.on('unhandledRejection', onCrash)
-  await runPhases(run, faultMs, end).catch(onCrash)
+  await runPhases(run, mix, faultMs, end).catch(onCrash)
   process.off('unhandledRejection', onCrash)
 
   if (world.problems.size > 0) noteFinalState(run)
@@ -57,14 +59,14 @@ export async function simulateOverlapping(
   }
 }
 
-async function runPhases(run: Run, faultMs: number, end: AbortController): Promise<void> {
+async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortController): Promise<void> {
   const { complete, faults, world } = run
   const { clock, problems, rng } = world
 
   await complete(createWorkloads(run))
   await clock.run(SETUP_MS)
 
-  const actors = startActors(run)
+  const actors = mix.startActors(run)
   for (let elapsedMs = 0; elapsedMs < faultMs; elapsedMs += STEP_MS) {
     await clock.run(STEP_MS)
     if (problems.size > 0) return
@@ -161,18 +163,10 @@ function startActors(run: Run): Promise<unknown> {
     await finishTransfers(run)
   }
 
-  async function repeat(maxGapMs: number, step: () => Promise<void>): Promise<void> {
-    for (;;) {
-      await pause(run, maxGapMs)
-      if (signal.aborted) return
-      await step()
-    }
-  }
-
   return Promise.all([
-    ...Array.from({ length: pick(rng, [1, 2, 2, 3]) }, () => repeat(gapMs, injectFaults)),
-    ...Array.from({ length: 2 }, () => repeat(pick(rng, [6_000, 20_000]), act)),
-    repeat(pick(rng, [2_000, 8_000]), () => reattach(run)),
+    ...Array.from({ length: pick(rng, [1, 2, 2, 3]) }, () => repeat(run, gapMs, injectFaults)),
+    ...Array.from({ length: 2 }, () => repeat(run, pick(rng, [6_000, 20_000]), act)),
+    repeat(run, pick(rng, [2_000, 8_000]), () => reattach(run)),
   ])
 }
 
