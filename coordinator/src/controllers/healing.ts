@@ -1,10 +1,11 @@
-/** Controller that replaces the replicas of long-offline nodes and removes lost nodes. */
+/** Controller that replaces the replicas of offline nodes and failed pools, and removes lost nodes. */
 import type { Clock } from '@keelson/shared/runtime'
 import {
   type Admission,
   isHealingConditionStale,
   lostNodes,
   lostReplicas,
+  replicasOfFailedPools,
   underReplicatedVolumes,
   whyNotHealing,
 } from '../kinds/index.ts'
@@ -45,12 +46,18 @@ export function createHealingController(deps: HealingDeps): (signal: AbortSignal
   function wanted(): { readonly volume: string; readonly node: string }[] {
     const missing = underReplicatedVolumes(state).map((volume) => ({ volume, node: '' }))
     if (whyNotHealing(state) !== undefined) return missing
-    const lost = lostNodes(state, clock.now()).flatMap(({ meta: { name: node } }) => {
+
+    const volumesByNode = new Map(replicasOfFailedPools(state, clock.now()))
+    for (const { meta } of lostNodes(state, clock.now())) {
+      volumesByNode.set(meta.name, lostReplicas(state, meta.name))
+    }
+
+    const lost = [...volumesByNode].flatMap(([node, volumes]) => {
       const moving = [...state.nodeIndex.volumesOn(node)].filter(
         (volume) => state.volumes.get(volume)?.status.move?.fromNode === node,
       )
       if (moving.length >= MOVING_PER_NODE) return []
-      return lostReplicas(state, node).map((volume) => ({ volume, node }))
+      return volumes.map((volume) => ({ volume, node }))
     })
     return [...missing, ...lost]
   }

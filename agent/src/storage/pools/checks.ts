@@ -118,7 +118,7 @@ export function vanishedPoolError(pool: PoolConfig): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [
       `pool ${pool.name} was prepared there, and its marker is gone`,
-      'restore the storage; the pool is not recreated automatically',
+      'mount or restore its storage, or delete the pool with --lost; it is not recreated',
     ],
   })
 }

@@ -43,6 +43,8 @@ export interface PoolConfig {
   readonly wipe?: boolean
   /** Encrypts the disks. Calls for a locked pool raise UNAVAILABLE with the reason `locked`. */
   readonly encryption?: PoolEncryption
+  /** The coordinator has seen the pool, so it is never created, even by a reinstalled node. */
+  readonly provisioned?: boolean
 }
 
 /** A pool as it is. */

@@ -119,7 +119,7 @@ function preparePool(context: FakeContext, config: PoolConfig): PoolState {
   checkUid('pool', config.uid)
   const present = disk.pools.get(config.path)
   if (present === undefined) {
-    if (disk.prepared.has(config.uid)) throw vanishedPoolError(config)
+    if (config.provisioned || disk.prepared.has(config.uid)) throw vanishedPoolError(config)
     disk.pools.set(config.path, {
       config,
       volumes: new Map(),

@@ -6,6 +6,7 @@ import { mkdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
+import { vanishedPoolError } from './checks.ts'
 import type { PoolConfig } from './driver.ts'
 import { ifExists, wrapSystemErrors } from './errno.ts'
 
@@ -32,6 +33,14 @@ export function checkPoolRecord(pool: PoolConfig, record: PoolRecord | undefined
   if (record === undefined || record.path === pool.path) return
   const problem = `pool ${pool.name} was prepared at ${record.path}, not at ${pool.path}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)
+}
+
+/**
+ * Raises FAILED_PRECONDITION unless a missing pool may be created. The node's record covers the
+ * time before the coordinator hears of the pool, and `provisioned` covers the loss of that record.
+ */
+export function requireNewPool(pool: PoolConfig, record: PoolRecord | undefined): void {
+  if (pool.provisioned || record !== undefined) throw vanishedPoolError(pool)
 }
 
 /** Records a pool; on the disk when it returns. */

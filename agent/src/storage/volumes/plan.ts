@@ -232,6 +232,10 @@ function planPoolRemoval(
     const message = `${whose} ${held} volume(s) and snapshot(s)`
     return { item, observed: report(waiting ? 'Pending' : 'Failed', message) }
   }
+  // A reinstalled node finds nothing to remove, but the coordinator still needs the pool's record.
+  if (wanted.provisioned && named > 0) {
+    return { item, observed: report('Pending', `waiting for ${named} volume(s) and snapshot(s)`) }
+  }
   return {
     item,
     observed: report('Pending', 'being removed'),

@@ -17,6 +17,7 @@ import {
   storageNameOf,
   type Volume,
   wasCompleted,
+  wasPoolProvisioned,
   wasProvisioned,
   wasTaken,
 } from '@keelson/shared/model'
@@ -120,6 +121,7 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
       intent: status.phase === 'Deleting' ? 'Absent' : 'Present',
       ...(disks && !encryption && { disks }),
       ...(wipe !== undefined && !wiped.includes(meta.uid) && { wipe }),
+      ...(wasPoolProvisioned(status) && { provisioned: true }),
     }
     if (!encryption) return pool
     // An older agent sees neither a path nor disks, so it cannot create a plain pool instead.

@@ -3,6 +3,7 @@ import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@kee
 import { addressBitsFor } from '@keelson/shared/node-items'
 import {
   needsLocalReplica,
+  poolId,
   replicationAddressProblem,
   replicationProfileOf,
 } from '../../state/index.ts'
@@ -152,9 +153,17 @@ function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | und
   )
   const kept = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
   const with_ = new Set(kept.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])))
+  // A node with a replica cannot be a diskless client, even if it cannot open that replica.
+  const unusable = replicas.filter(
+    ({ node, pool }) =>
+      replicated && state.pools.get(poolId(node, pool))?.status.phase === 'Failed',
+  )
   return {
     name: 'volume-reach',
     check(node) {
+      if (unusable.some((one) => one.node === fleet.nodes[node]!.name)) {
+        return `the pool with its replica of volume "${name}" has failed`
+      }
       if (with_.has(fleet.nodes[node]!.name)) return null
       if (!replicated) return `volume "${name}" is only on ${[...with_].join(', ')}`
       const profile = replicationProfileOf(nodes[node])

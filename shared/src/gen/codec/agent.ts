@@ -143,6 +143,7 @@ export const desiredPoolCodec = to.record<pb.DesiredPool, model.DesiredPool>({
   disks: to.unlessEmpty(to.texts),
   wipe: to.unless(false, to.bool),
   encrypted: to.optional(encryptedPoolCodec),
+  provisioned: to.optional(to.bool),
 })
 
 export const desiredPeerCodec = to.record<pb.DesiredPeer, model.DesiredPeer>({

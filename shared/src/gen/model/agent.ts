@@ -255,6 +255,11 @@ export interface DesiredPool {
    * not know this field can neither create nor adopt a plain pool.
    */
   readonly encrypted?: EncryptedPool
+  /**
+   * The pool has been Ready before. If it is missing, it is lost or not mounted, and must not be
+   * created again.
+   */
+  readonly provisioned?: boolean
 }
 
 /** Another host with a replica of the volume. */

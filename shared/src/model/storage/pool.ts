@@ -60,3 +60,8 @@ export function hasUnsavedKey({ spec, status }: StoragePool): boolean {
 export function describeUnlocking({ tang, tpm }: PoolEncryption): string {
   return tpm ? 'TPM' : `Tang (${tang.map(({ url }) => url).join(', ')})`
 }
+
+/** Whether the pool has ever been Ready: only then does it have a size, which it keeps. */
+export function wasPoolProvisioned({ totalBytes }: StoragePool['status']): boolean {
+  return totalBytes > 0
+}

@@ -97,6 +97,18 @@ export function describeVanishedPools(current: StorageTestContext): void {
       const back = await driver.ensureVolume(pool, DATA)
       expect(await h.read(back, 0, TEXT.length)).toBe(TEXT)
     })
+    it('is not created by a node that has no record of it', async () => {
+      const { driver, pool } = current()
+      const known = { ...pool, provisioned: true }
+      const vanished = { code: 'FAILED_PRECONDITION', message: expect.stringMatching(/vanished/) }
+
+      await expectError(driver.preparePool(known), vanished)
+      await expectError(driver.listPool(known), vanished)
+
+      await driver.removePool(known, { lost: true })
+      await driver.preparePool(pool)
+      await driver.preparePool(known)
+    })
     it('can be forgotten', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)

@@ -17,6 +17,7 @@ import {
   forgetPool,
   readJsonFile,
   readPoolRecord,
+  requireNewPool,
   writePoolRecord,
 } from '../pool-record.ts'
 import type { FileContext } from './context.ts'
@@ -59,8 +60,10 @@ export async function preparePoolDirectory(
   const marker = await readMarker(pool)
   if (marker !== undefined) checkMarker(pool, marker)
   checkPoolRecord(pool, record)
-  if (marker === undefined && record !== undefined) throw vanishedPoolError(pool)
-  if (marker === undefined) await createPoolDirectory(context, pool)
+  if (marker === undefined) {
+    requireNewPool(pool, record)
+    await createPoolDirectory(context, pool)
+  }
   const directory = partsOf(await realpath(pool.path))
   if (record?.phase === 'removing') await createParts(directory)
   else for (const part of SUBDIRECTORIES) await listPoolSubdirectory(pool, directory, part)

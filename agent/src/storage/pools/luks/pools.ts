@@ -17,7 +17,7 @@ import type {
 } from '../driver.ts'
 import { type DriverContext, type DriverOptions, driverContext } from '../driver-base.ts'
 import { describeAddedDisks } from '../pool-disks.ts'
-import { readPoolRecord } from '../pool-record.ts'
+import { readPoolRecord, requireNewPool } from '../pool-record.ts'
 import { createSealedKey, unsealKey } from './clevis.ts'
 import { decryptedDevicePath, openDisk } from './cryptsetup.ts'
 import { addMember, disksToAdd, eraseMember, findEmpty, findLocked } from './members.ts'
@@ -76,7 +76,7 @@ async function createRecord(
   { signal }: CallOptions,
 ): Promise<LuksRecord> {
   const { disks = [], wipe = false } = pool
-  if (await readPoolRecord(context.stateDirectory, pool)) throw vanishedPoolError(pool)
+  requireNewPool(pool, await readPoolRecord(context.stateDirectory, pool))
   if (disks.length === 0)
     throw new KeelsonError('INVALID_ARGUMENT', `encrypted pool ${pool.name} has no disks`)
   await requireTool('cryptsetup')

@@ -8,7 +8,13 @@ import type {
   PoolState,
   RemovePoolOptions,
 } from '../driver.ts'
-import { checkPoolRecord, forgetPool, readPoolRecord, writePoolRecord } from '../pool-record.ts'
+import {
+  checkPoolRecord,
+  forgetPool,
+  readPoolRecord,
+  requireNewPool,
+  writePoolRecord,
+} from '../pool-record.ts'
 import { ALL_TRASH_CUTOFF } from '../space.ts'
 import { forgetVolumes, listRecords } from '../volume-records.ts'
 import { describeAutoactivationRepair, disableAutoactivation } from './autoactivation.ts'
@@ -38,7 +44,7 @@ export async function preparePool(
   checkPoolRecord(pool, record)
   let contents = await readPoolLocation(context, pool)
   if (contents?.marks.pool === undefined) {
-    if (record !== undefined) throw vanishedPoolError(pool)
+    requireNewPool(pool, record)
     await preparePoolLocation(context, pool, contents, options)
     contents = await openPool(context, pool)
   }

@@ -8,7 +8,13 @@ import type {
   PoolState,
   RemovePoolOptions,
 } from '../driver.ts'
-import { checkPoolRecord, forgetPool, readPoolRecord, writePoolRecord } from '../pool-record.ts'
+import {
+  checkPoolRecord,
+  forgetPool,
+  readPoolRecord,
+  requireNewPool,
+  writePoolRecord,
+} from '../pool-record.ts'
 import { ALL_TRASH_CUTOFF } from '../space.ts'
 import { forgetVolumes, listRecords } from '../volume-records.ts'
 import { runZfsTool } from './command.ts'
@@ -39,7 +45,7 @@ export async function preparePool(
   await bringBack(context, pool, options)
   let contents = await findPool(context, pool)
   if (contents === undefined) {
-    if (record !== undefined) throw vanishedPoolError(pool)
+    requireNewPool(pool, record)
     await createPool(context, pool, options)
     contents = await openPool(context, pool)
   }

@@ -7,6 +7,7 @@ import {
   type StoragePool,
   sameData,
   setCondition,
+  wasPoolProvisioned,
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import { supportsEncryption } from './encryption.ts'
@@ -37,6 +38,7 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
   const next = withSpaceCondition(draft, withReport(pool, report, draft.stamp.now))
   if (sameData(next.status, pool.status)) return
   draft.put('pool', id, next)
+  if (wasPoolProvisioned(next.status) !== wasPoolProvisioned(pool.status)) draft.touchNode(node)
   if (next.status.phase === pool.status.phase) return
   if (next.status.phase === 'Ready')
     draft.event('Normal', 'PoolReady', `pool/${id}`, `${formatSize(item.totalBytes)} in total`)

@@ -5,16 +5,23 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { isInFailedPool } from '../pool/failed.ts'
 import { vmRequiringLocalReplica } from './busy.ts'
 import { dataReplicas, isBeforeFirstSync } from './preconditions.ts'
 import { requireRemovable } from './removal.ts'
+import { findWriter } from './safety-rule.ts'
 import { isUsedOn } from './unreachable-node.ts'
 
 /** The replica on a node. Raises NOT_FOUND, or FAILED_PRECONDITION if it cannot move. */
 export function findMovableReplica(state: StateView, volume: Volume, fromNode: string): Replica {
   const { name } = volume.meta
   const { actualSizeBytes, replicas } = volume.status
-  const left = replicas.find(({ node, phase }) => phase === 'Deleting' && isOnline(state, node))
+  const left = replicas.find(
+    (one) =>
+      one.phase === 'Deleting' &&
+      isOnline(state, one.node) &&
+      (!isInFailedPool(state, one) || findWriter(volume, one.node)),
+  )
   if (left) refuseVolume(volume, `is still being removed from ${left.node}`)
   const leaving = replicas.find(({ node }) => node === fromNode)
   if (leaving?.phase === 'Deleting')

@@ -28,6 +28,7 @@ import {
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
+import { isInFailedPool } from '../pool/failed.ts'
 import { attachedUser, vmRequiringLocalReplica } from './busy.ts'
 import {
   findSourceAndTarget,
@@ -298,7 +299,16 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
 function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const move = volume.status.move!
   const { source, target } = findSourceAndTarget(volume)
-  if (move.toNode !== '' && source) return undefined
+  if (move.toNode !== '' && source) {
+    // A failed pool may never confirm the deletion, so its replica stays as a tombstone.
+    const hasTransfer = move.offline || move.transferPool !== undefined
+    if (hasTransfer || !isInFailedPool(draft.state, source)) return undefined
+
+    return [
+      withoutMove(draft, volume),
+      `rebuilt on ${target.node}; ${source.node} removes its replica when its pool returns`,
+    ]
+  }
   if (move.offline && target.phase === 'Pending') return undefined
   if (!areCopiesSettled(draft, volume, move)) return undefined
   // Copies that a failed transfer left unfinished are deleted when the move ends.

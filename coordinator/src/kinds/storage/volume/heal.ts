@@ -1,9 +1,9 @@
 /**
- * Rebuilds the replicas of long-offline nodes elsewhere, from the surviving replicas. If many nodes
- * are offline, a network or coordinator failure is more likely, so healing pauses.
+ * Rebuilds the replicas of long-offline nodes and long-failed pools from the surviving replicas. If
+ * many nodes are offline, a network or coordinator failure is more likely, so healing pauses.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Node, plural, setCondition, type Volume } from '@keelson/shared/model'
+import { type Node, plural, type Replica, setCondition, type Volume } from '@keelson/shared/model'
 import { findConflict, type NodeLossPolicy, preemptOperations } from '../../../operations/index.ts'
 import {
   countByPhase,
@@ -13,17 +13,19 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { currentOffConfirmation, isShutDown, requireFound } from '../../common/lookup.ts'
+import { currentOffConfirmation, isOnline, isShutDown, requireFound } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
+import { longFailedPools } from '../pool/failed.ts'
 import { addReplica } from '../replica/add.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
+import { findMovableReplica } from '../replica/move-source.ts'
 import { beginMove } from '../replica/move-start.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { requireRemovable } from '../replica/removal.ts'
 import { restoreSpread } from '../replica/restore-spread.ts'
 import { reconcileTiebreaker } from '../replica/tiebreaker.ts'
-import { isConfirmedOff, isLongOffline, isNodeLost } from '../replica/unreachable-node.ts'
+import { isConfirmedOff, isLongOffline, isNodeLost, isUsedOn } from '../replica/unreachable-node.ts'
 import {
   findReplica,
   HEALED,
@@ -118,6 +120,22 @@ function countsOf(state: StateView, node: string): string {
 /** The volumes to heal for a lost node. An operation that refuses healing reacts first. */
 export function lostReplicas(state: StateView, node: string): readonly string[] {
   return replaceableVolumes(state, node).filter((name) => canHeal(state, name))
+}
+
+/** The volumes to heal because their replica's pool has failed, by node. */
+export function replicasOfFailedPools(
+  state: StateView,
+  now: number,
+): ReadonlyMap<string, readonly string[]> {
+  const volumesByNode = new Map<string, readonly string[]>()
+
+  for (const { meta, spec } of longFailedPools(state, now)) {
+    const volumes = lostReplicas(state, spec.node).filter(
+      (name) => findReplica(state.volumes.get(name)!, spec.node)?.pool === meta.name,
+    )
+    volumesByNode.set(spec.node, volumes.concat(volumesByNode.get(spec.node) ?? []))
+  }
+  return volumesByNode
 }
 
 function canHeal(state: StateView, name: string): boolean {
@@ -223,6 +241,7 @@ function isMeant(state: StateView, volume: string, node: string, now: number): b
   if (!canHeal(state, volume)) return false
   if (node === '') return isShort(state.volumes.get(volume)!)
   if (whyNotHealing(state) !== undefined) return false
+  if (replicasOfFailedPools(state, now).get(node)?.includes(volume)) return true
   const isLost = lostNodes(state, now).some(({ meta }) => meta.name === node)
   return isLost && replaceableVolumes(state, node).includes(volume)
 }
@@ -235,11 +254,26 @@ function requireLost(state: StateView, volume: Volume, node: string): void {
   )
 }
 
+function findReplaceable(state: StateView, volume: Volume, node: string): Replica {
+  const own = findReplica(volume, node)!
+
+  if (!isOnline(state, node)) {
+    requireLost(state, volume, node)
+  } else if (isUsedOn(volume, node)) {
+    // A new voter would take the majority from the replicas that are current only because of it.
+    const remedy = `restore the pool, detach the volume, or run: keelson pool delete ${node}/${own.pool} --lost`
+    refuseVolume(volume, `is attached on ${node}, whose pool has failed; ${remedy}`)
+  } else {
+    findMovableReplica(state, volume, node)
+  }
+
+  requireRemovable(state, volume, own)
+  return own
+}
+
 function replace(draft: Draft, volume: Volume, node: string): string {
   const { state, stamp } = draft
-  const own = volume.status.replicas.find((replica) => replica.node === node)!
-  requireLost(state, volume, node)
-  requireRemovable(state, volume, own)
+  const own = findReplaceable(state, volume, node)
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
   // A replica that is parked while it is replaced cannot be attached; a node that is off needs no
   // attachment.

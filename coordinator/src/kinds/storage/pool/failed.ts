@@ -1,0 +1,25 @@
+/** Finds failed pools, whose replicas can be neither used nor deleted although the node is online. */
+import type { Replica, StoragePool } from '@keelson/shared/model'
+import { createSelection, poolId, type StateView } from '../../../state/index.ts'
+import { isShutDown } from '../../common/lookup.ts'
+import { replicationSettings } from '../replication/settings.ts'
+
+const failedPools = createSelection(({ status }: StoragePool) => status.phase === 'Failed')
+
+/** Whether the replica's pool is missing or does not answer. A locked pool has not failed. */
+export function isInFailedPool(state: StateView, { node, pool }: Replica): boolean {
+  return state.pools.get(poolId(node, pool))?.status.phase === 'Failed'
+}
+
+/** The pools of online nodes that have been Failed for longer than the healing delay. */
+export function longFailedPools(state: StateView, now: number): readonly StoragePool[] {
+  const { heal, healAfterMs } = replicationSettings(state)
+  if (!heal || isShutDown(state)) return []
+
+  return failedPools(state.pools).filter(({ spec, status }) => {
+    const { maintenanceUntil = now, phase } = state.nodes.get(spec.node)?.status ?? {}
+    const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt ?? now
+
+    return phase === 'Online' && now >= maintenanceUntil && now - since >= healAfterMs
+  })
+}

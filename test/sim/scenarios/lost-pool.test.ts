@@ -1,0 +1,109 @@
+/** A node is reinstalled, and comes back without the disk of its pool. */
+import { describe, expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+
+/** Returns the function that puts the disk back. */
+async function reinstallWithoutDisk(scenario: Scenario, node: string): Promise<() => void> {
+  const { disk, eraseSystem } = scenario.host(node)
+  const pools = [...disk.pools]
+
+  const powerOn = scenario.faults.powerOff(node)
+  eraseSystem()
+  disk.pools.clear()
+  powerOn()
+
+  const { nodeIndex, pools: records } = scenario.state()
+  await scenario.until(() =>
+    [...nodeIndex.poolsOn(node)].every((id) => records.get(id)?.status.phase === 'Failed'),
+  )
+  return () => {
+    for (const [path, pool] of pools) disk.pools.set(path, pool)
+  }
+}
+
+function nodesIn({ state }: Scenario, phase: string, volume: string = 'v'): string[] {
+  const { replicas } = state().volumes.get(volume)!.status
+  return replicas
+    .filter((one) => one.role === 'Diskful' && one.phase === phase)
+    .map(({ node }) => node)
+}
+
+async function untilRebuilt(scenario: Scenario, volume: string = 'v'): Promise<void> {
+  await scenario.until(() => {
+    const { move, phase } = scenario.state().volumes.get(volume)!.status
+    return phase === 'Ready' && !move
+  })
+}
+
+async function deleteAsLost({ run, state, until }: Scenario, node: string): Promise<void> {
+  for (const id of [...state().nodeIndex.poolsOn(node)]) {
+    await run('DeletePool', { node, name: state().pools.get(id)!.meta.name, lost: true })
+  }
+  await until(() => state().nodeIndex.poolsOn(node).size === 0)
+}
+
+describe.each([8, 9] as const)('DRBD %i', (drbd) => {
+  it.each(['returns', 'is deleted as lost'])('rebuilds a replica whose pool later %s', (fate) =>
+    runScenario({ drbd, nodes: 5 }, async (scenario) => {
+      await scenario.createVolume('v', { replicas: 2 })
+      const [lost, writer] = nodesIn(scenario, 'Ready') as [string, string]
+      await scenario.run('AttachVolume', { volume: 'v', node: writer, sharedMs: 0, force: false })
+      await scenario.wait(3_000)
+
+      const putBack = await reinstallWithoutDisk(scenario, lost)
+      await untilRebuilt(scenario)
+      expect(nodesIn(scenario, 'Deleting')).toEqual([lost])
+      expect(scenario.host(lost).disk.pools.size).toBe(0)
+
+      // The tombstone does not block the next move.
+      const fromNode = nodesIn(scenario, 'Ready').find((node) => node !== writer)!
+      await scenario.run('MoveReplica', { volume: 'v', fromNode, toNode: '', toPool: '' })
+      await untilRebuilt(scenario)
+
+      if (fate === 'returns') putBack()
+      else await deleteAsLost(scenario, lost)
+      await scenario.until(() => nodesIn(scenario, 'Deleting').length === 0)
+      expect(nodesIn(scenario, 'Ready')).toHaveLength(2)
+    }),
+  )
+
+  it('waits for a missing pool that has writes which the other replica lacks', () =>
+    runScenario({ drbd, nodes: 4 }, async (scenario) => {
+      const { faults, run, wait } = scenario
+      await scenario.createVolume('v', { replicas: 2 })
+      const [writer, stale] = nodesIn(scenario, 'Ready') as [string, string]
+      await run('AttachVolume', { volume: 'v', node: writer, sharedMs: 0, force: false })
+      await wait(3_000)
+
+      faults.cutReplication(stale)
+      await wait(20_000)
+      await run('DetachVolume', { volume: 'v', node: writer })
+      await wait(3_000)
+      const putBack = await reinstallWithoutDisk(scenario, writer)
+      faults.repair()
+
+      await wait(90_000)
+      expect(nodesIn(scenario, 'Failed')).toEqual([writer])
+      expect(scenario.state().volumes.get('v')!.status.move).toBeUndefined()
+
+      putBack()
+      await untilRebuilt(scenario)
+      await run('AttachVolume', { volume: 'v', node: stale, sharedMs: 0, force: false })
+      await wait(5_000)
+    }))
+})
+
+it.each([3, 4])('runs the VM of a lost pool again, with %i nodes', (nodes) =>
+  runScenario({ nodes }, async (scenario) => {
+    const node = await scenario.createVm('web', 3)
+    await reinstallWithoutDisk(scenario, node)
+    await scenario.wait(30_000)
+    expect(scenario.state().volumes.get('web-root')!.status.conditions).toContainEqual(
+      expect.objectContaining({ message: expect.stringContaining(`${node}/local --lost`) }),
+    )
+
+    await deleteAsLost(scenario, node)
+    await scenario.until(() => scenario.isWriting('web'))
+    await scenario.until(() => nodesIn(scenario, 'Ready', 'web-root').length === nodes - 1)
+  }),
+)
