@@ -194,7 +194,7 @@ function lacksDiskSizes({ seen }: VmPlanInput): boolean {
 
 async function lookAt(
   uid: string,
-  { isDeleted, order, spec: wanted }: ValidVm,
+  { isDeleted, maxStopSeconds, order, spec: wanted }: ValidVm,
   places: SharedDomainSettings,
   options: InspectOptions,
   signal: AbortSignal,
@@ -217,6 +217,7 @@ async function lookAt(
     uid,
     wanted,
     isDeleted,
+    maxStopSeconds,
     ...move,
     ...others,
     isFenced: options.selfFencing.isFenced(uid),

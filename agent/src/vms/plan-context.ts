@@ -32,6 +32,8 @@ export interface VmPlanInput {
   readonly wanted: VmSpec | undefined
   /** The VM is being removed from all nodes. */
   readonly isDeleted?: boolean | undefined
+  /** Limits the grace period of a VM that is being removed. */
+  readonly maxStopSeconds?: number | undefined
   /** Undefined if it stays where it is. */
   readonly order?: MigrationOrder | undefined
   /** Undefined unless an outgoing migration is running, or has run since it was requested. */

@@ -17,11 +17,13 @@ const GONE: VmPlan = { phase: 'Absent', state: 'Stopped', message: '' }
 
 /** Plans the next step for a VM. */
 export function planVm(situation: VmPlanInput): VmPlan {
-  const { host, seen, uid, wanted } = situation
+  const { host, maxStopSeconds = Infinity, seen, uid, wanted } = situation
   const isForeign = seen !== undefined && seen.mark === undefined
   if (wanted === undefined) {
     if (seen === undefined || isForeign) return GONE
-    if (seen.power.is !== 'Off') return planStop(situation, seen.mark?.stopSeconds ?? 0)
+
+    const stopSeconds = Math.min(seen.mark?.stopSeconds ?? 0, maxStopSeconds)
+    if (seen.power.is !== 'Off') return planStop(situation, stopSeconds)
     return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
   }
   if (isForeign) {

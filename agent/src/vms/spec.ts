@@ -43,6 +43,8 @@ export interface ValidVm {
   readonly order?: MigrationOrder | undefined
   /** It leaves all nodes, so no other node can be running it. */
   readonly isDeleted?: boolean | undefined
+  /** Limits the grace period of a VM that is being removed. */
+  readonly maxStopSeconds?: number | undefined
   readonly refusal?: undefined
 }
 
@@ -61,8 +63,7 @@ const UID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 export function readDesiredVm({ intent, spec, uid }: DesiredItem): DesiredVm {
   if (!UID.test(uid)) return { refusal: `VM refused: its uid ${JSON.stringify(uid)} is not a UUID` }
   try {
-    if (intent === 'Absent')
-      return { spec: undefined, isDeleted: decodeItem('machine', 'removal', spec).isDeleted }
+    if (intent === 'Absent') return { spec: undefined, ...decodeItem('machine', 'removal', spec) }
     const { move, ...vm } = readVmSpec(spec)
     return { spec: vm, order: move }
   } catch (error) {

@@ -31,6 +31,8 @@ export type Intent =
   | 'plan'
   /** Any change by a user to the object's spec or use. */
   | 'update'
+  /** Give the object to another owner, which changes its name. */
+  | 'change-owner'
   | 'delete'
 
 /** One row of the table. An intent that it does not list runs alongside the operation. */
@@ -96,9 +98,11 @@ const TABLE = {
   'preparing-boot-disk': { refuses: ['rollback', 'delete'] },
   'switching-boot-disk': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'delete'] },
   // A clone and its volumes
+  cloning: { refuses: ['rollback'] },
   relocating: { refuses: ['migrate', 'snapshot', 'resize', 'attach', 'open'] },
   // Snapshots, VM snapshots, images, backups and backup targets
-  reading: { refuses: ['delete'] },
+  reading: { refuses: ['delete', 'change-owner'] },
+  'verifying-backup': { refuses: ['change-owner'] },
   /** Replicas are being created from the snapshot, so its copies must stay where they are. */
   seeding: { refuses: ['delete', 'move-replica'] },
   // The cluster, nodes, pools and disks

@@ -45,6 +45,14 @@ export interface BootChange {
   readonly halted?: { readonly at: number; readonly before: PowerState }
 }
 
+/** The power state of a VM before an operation halted it. It keeps its reservation meanwhile. */
+export function interruptedPower(vm: {
+  readonly bootChange?: BootChange
+  readonly status: VirtualMachineStatus
+}): PowerState | undefined {
+  return vm.bootChange?.halted?.before ?? vm.status.rollback
+}
+
 /** Not a DNS label, so no disk of a spec can have this name. */
 const RESCUE_DISK = 'keelson.rescue'
 

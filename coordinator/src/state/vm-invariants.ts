@@ -8,7 +8,7 @@ import type {
   VirtualMachineDisk,
   VirtualMachinePhase,
 } from '@keelson/shared/model'
-import { rescueDisks } from './boot-change.ts'
+import { interruptedPower, rescueDisks } from './boot-change.ts'
 import type { StateView } from './cluster-state.ts'
 
 type Report = (rule: Violation['rule'], subject: string, message: string) => void
@@ -63,7 +63,7 @@ function reservationsFollowPlaces(state: StateView, report: Report): void {
       report('machine-reserved-where-placed', subject(vm), `on the way to "${targetNode}"`)
     // The capacity stays in use while the engine is still stopping the VM.
     const isOver = ENDED.includes(status.engine?.phase)
-    if (spec.runPolicy === 'Halted' && node !== '' && isOver)
+    if (spec.runPolicy === 'Halted' && node !== '' && isOver && !interruptedPower(vm))
       report('machine-halted-has-no-place', subject(vm), `on ${node}`)
     if (standbyNode !== '' && standbyNode === node)
       report('machine-standby-elsewhere', subject(vm), `both on ${node}`)

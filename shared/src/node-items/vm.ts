@@ -151,6 +151,8 @@ const status = v.object({
 const removal = v.object({
   /** The VM leaves all nodes, so no other node can be running it. */
   isDeleted: v.optional(v.literal(true)),
+  /** Shortens the grace period that the VM was last given. */
+  maxStopSeconds: v.optional(v.pipe(v.number(), v.minValue(0))),
 })
 
 const summary = v.object({

@@ -2,6 +2,13 @@
 import { createTrialState, type Draft, type StateView } from '../../state/index.ts'
 import type { Decision, DecisionOutcome } from './command.ts'
 
+/** The state that the draft's writes so far would leave. */
+export function stateAfter(draft: Draft): StateView {
+  const trial = createTrialState(draft.state)
+  trial.apply(draft.decision({ name: '' }).writes, draft.state.revision + 1)
+  return trial
+}
+
 /**
  * Decides on the state that the draft would leave, and adds the writes to the draft. If `decide`
  * throws, the draft is unchanged.
@@ -10,9 +17,7 @@ export function includeDecision(
   draft: Draft,
   decide: (state: StateView) => Decision,
 ): DecisionOutcome {
-  const trial = createTrialState(draft.state)
-  trial.apply(draft.decision({ name: '' }).writes, draft.state.revision + 1)
-  const { outcome, writes } = decide(trial)
+  const { outcome, writes } = decide(stateAfter(draft))
   for (const { id, kind, value } of writes) {
     if (value === undefined) draft.remove(kind, id)
     else if (kind === 'generation') draft.touchNode(id)

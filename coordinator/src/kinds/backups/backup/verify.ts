@@ -32,6 +32,14 @@ export const backupVerify: OperationType<BackupRecord, 'Running'> = {
   ...backupCreate,
   kind: 'BackupVerify',
   stages: { Running: { Failed: failOnError, Succeeded: finishWhenVerified, Cancelled: cancel } },
+  claims: (backup, state) => [
+    ...backupCreate.claims(backup, state),
+    {
+      subject: subjectOf(backup),
+      activity: 'verifying-backup',
+      description: 'it is being verified',
+    },
+  ],
   waitingFor: (state, { meta }) => [...jobWaits(jobsOf(state, meta.uid)), REPOSITORY_WAIT],
   onNodeLost: {
     Running(draft, backup, { message }) {

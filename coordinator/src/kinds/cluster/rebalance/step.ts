@@ -48,7 +48,10 @@ export function decideAdvanceRebalance(
   const mayBegin = followed.phase === 'Running' && !followed.eviction
   const begun = mayBegin ? beginNext(draft, followed) : followed
   const own = state.operations.get(operation)
-  const after = own ? takeStep(draft, rebalanceOperation, own, begun) : begun
+  // A VM without a guest has moved in this draft, which the end of a drain would not see yet.
+  const hasMovedVm = draft.decision({}).writes.some(({ kind }) => kind === 'virtualMachine')
+  const isOpen = hasMovedVm && begun !== followed && drainTargetOf(begun) !== undefined
+  const after = own && !isOpen ? takeStep(draft, rebalanceOperation, own, begun) : begun
   if (after === before) recordRebalanceProgress(draft, after)
   else putRebalance(draft, after)
   return draft.decision({ name: operation })

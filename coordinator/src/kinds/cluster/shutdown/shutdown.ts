@@ -4,10 +4,10 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, isOnline, isShutDown } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
+import { hasVmHold } from '../../common/vm-holds.ts'
 import { isRunByAgent } from '../../vms/vm/agent-engine.ts'
 import { shouldGuestRun } from '../../vms/vm/desired-item.ts'
 import { hasGuest } from '../../vms/vm/phase.ts'
-import { isHeldBySuspension } from '../../vms/vm/suspension.ts'
 
 const SHOWN = 20
 
@@ -79,7 +79,7 @@ export function vmsMeantToRun(state: StateView): VirtualMachine[] {
       vm.status.node !== '' &&
       shouldGuestRun(vm) &&
       isRunByAgent(state, vm) &&
-      !isHeldBySuspension(state, vm),
+      !hasVmHold(state, vm, 'Suspension'),
   )
 }
 

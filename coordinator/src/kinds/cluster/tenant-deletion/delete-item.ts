@@ -3,7 +3,6 @@ import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Stamp, type StateView } from '../../../state/index.ts'
 import { giveToAdministrator } from '../../backups/backup/manifest.ts'
 import type { Decision } from '../../common/command.ts'
-import { refuseOccupied } from '../../common/refuse.ts'
 import { decideDeleteGroup, decideUpdateGroup } from '../../networks/security-group/group.ts'
 import { decideRemoveTenant } from '../../tenant-removal.ts'
 import { decideDeleteVirtualMachine } from '../../vms/vm/delete.ts'
@@ -56,10 +55,8 @@ function emptyOrDeleteGroup(state: StateView, target: Target): Decision {
 
 /** Operations find a backup by its name, which changes with its owner. */
 function keepBackup(state: StateView, { name, stamp }: Target): Decision {
-  const subject = `backup/${name}`
-  requireNoConflict(state, subject, 'delete', 'cannot change its owner')
-  if (state.runningOperation('BackupVerify', subject))
-    refuseOccupied(`backup "${name}" is being verified`)
+  requireNoConflict(state, `backup/${name}`, 'change-owner', 'cannot change its owner')
+
   const draft = createDraft(state, stamp)
   const backup = state.table('dataBackup').get(name)!
   const labels = { ...backup.meta.labels, 'keelson.io/deleted-tenant': backup.meta.tenant! }

@@ -5,6 +5,7 @@ import { DISK_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import { poolId, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/index.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { canReachVolume, isAtRest } from '../../common/vm-holds.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { isUsedOn } from '../replica/unreachable-node.ts'
 
@@ -20,10 +21,9 @@ const EXTENT_BYTES = 4 * 2 ** 20
 
 /** The VMs that use the volume, or may begin to without a further request. */
 export function activeVmsOf(state: StateView, { meta }: Volume): readonly string[] {
-  return [...state.nodeIndex.vmsOf(meta.name)].sort().filter((name) => {
-    const { spec, status } = state.virtualMachines.get(name)!
-    return status.node !== '' || spec.runPolicy !== 'Halted'
-  })
+  return [...state.nodeIndex.vmsOf(meta.name)]
+    .sort()
+    .filter((name) => !isAtRest(state, state.virtualMachines.get(name)!))
 }
 
 /** Raises FAILED_PRECONDITION if the volume has a user whose writes cannot be mirrored. */
@@ -66,6 +66,18 @@ function nodeOfGuest(state: StateView, volume: Volume, vm: string): string {
     `cannot be migrated live: VM "${vm}" ${isRunning ? `runs on ${engine.name}` : `is ${phase}`}`,
     `to migrate it offline, first run: keelson vm ${halt}`,
   )
+}
+
+/** Raises FAILED_PRECONDITION if a running or held VM could not use the new replicas. */
+export function requireReachable(state: StateView, migrated: Volume): void {
+  for (const name of state.nodeIndex.vmsOf(migrated.meta.name)) {
+    const vm = state.virtualMachines.get(name)!
+    const { node } = vm.status
+
+    if (node !== '' && !canReachVolume(state, vm, migrated, node)) {
+      refuseVolume(migrated, `is used by VM "${name}" on ${node}, which requires a local replica`)
+    }
+  }
 }
 
 /** Both devices must have the same size, but LVM and ZFS round it up unless DRBD is on top. */

@@ -18,7 +18,6 @@ import { newMeta } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { addReplica } from '../replica/add.ts'
 import { alwaysReplicates, describeReplicaLocations } from '../replica/allocation.ts'
-import { vmRequiringLocalReplica } from '../replica/busy.ts'
 import { isEncryptedAtRest } from '../replica/encryption.ts'
 import {
   dataReplicas,
@@ -34,7 +33,7 @@ import {
 } from '../replica/volume-record.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { requireDisklessSupport } from '../volume/attach-checks.ts'
-import { type Copier, findCopier, requireEqualSizes } from './checks.ts'
+import { type Copier, findCopier, requireEqualSizes, requireReachable } from './checks.ts'
 import { describeLeftSnapshots } from './snapshots.ts'
 import { type CopySpace, planCopySpace, withExpectedBytes } from './space.ts'
 import { type MigrationRequest, placeTarget, targetSpec } from './target.ts'
@@ -61,12 +60,10 @@ export function decideMigrateVolume(
   if (command.busy)
     throw new KeelsonError('FAILED_PRECONDITION', command.busy, { reason: 'in-use' })
   const plan = planMigration(state, volume, spec, command)
-  const { migrated, node, vm } = plan
+  const { migrated, vm } = plan
   if (vm !== undefined)
     requireNoConflict(state, `vm/${vm}`, 'migrate', 'cannot have a disk migrated')
-  const isRemote = dataReplicas(migrated).every((one) => one.node !== node)
-  if (isRemote && vmRequiringLocalReplica(state, volume, node) !== undefined)
-    refuseVolume(volume, `is used by VM "${vm}" on ${node}, which requires a local replica`)
+  requireReachable(state, migrated)
   enforceQuotas(state, [{ kind: 'volume', id: name, value: migrated }])
   const left = describeLeftSnapshots(state, migrated)
   if (left.length > 0 && !leaveSnapshots && !dryRun)

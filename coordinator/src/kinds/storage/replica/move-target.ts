@@ -39,6 +39,8 @@ export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'> & {
 /** What a transfer needs from the new place, in addition to the volume's rules. */
 export interface TargetNeeds {
   readonly extraBytes: number
+  /** The physical space that the same data takes. */
+  readonly extraCopyBytes?: number
   /** Why a node is unsuitable; undefined if it is suitable. */
   problemOn(node: string): string | undefined
 }
@@ -258,7 +260,7 @@ function placeAmong(
       replicaRules: [],
       rules: { ...rules, nodes },
     },
-    { explain: dryRun, copyBytes: dataBytesOf(volume) },
+    { explain: dryRun, copyBytes: dataBytesOf(volume) + (needs?.extraCopyBytes ?? 0) },
   )
 }
 

@@ -6,7 +6,6 @@
 
 import {
   contentUidOf,
-  formatSize,
   hasSnapshotCopy,
   isClearingForRollback,
   isDiskful,
@@ -36,6 +35,7 @@ import { renewGenerationIds } from '../../common/generation-id.ts'
 import { findSnapshot, findVolume, isOnline, requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
+import { isAtRest } from '../../common/vm-holds.ts'
 import { withSnapshotHoldersFirst } from '../replica/allocation.ts'
 import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
 import {
@@ -208,7 +208,7 @@ export function refuseRollback(
   snapshot: Snapshot,
   stopping?: VirtualMachine,
 ): void {
-  const { meta, spec, status } = volume
+  const { meta, status } = volume
   const refuse = (problem: string, ...details: string[]) =>
     refusePrecondition(
       `cannot roll back volume "${meta.name}" to snapshot "${snapshot.meta.name}": ${problem}`,
@@ -223,10 +223,9 @@ export function refuseRollback(
   const vm = [...state.nodeIndex.vmsOf(meta.name)]
     .filter((name) => name !== stopping?.meta.name)
     .sort()
-    .find((name) => state.virtualMachines.get(name)?.spec.runPolicy !== 'Halted')
-  if (vm !== undefined) refuse(`VM "${vm}" uses it`, 'stop the VM first')
-  if (status.actualSizeBytes !== spec.sizeBytes)
-    refuse(`it is growing to ${formatSize(spec.sizeBytes)}`, 'wait for the resize to finish')
+    .map((name) => state.virtualMachines.get(name)!)
+    .find((one) => one.spec.runPolicy !== 'Halted' && !isAtRest(state, one))
+  if (vm) refuse(`VM "${vm.meta.name}" uses it`, 'stop the VM first')
   const offline = status.replicas.find(
     ({ node, phase }) => phase !== 'Deleting' && !isOnline(state, node),
   )

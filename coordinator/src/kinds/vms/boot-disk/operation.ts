@@ -2,7 +2,7 @@
  * The state machine of a reinstall, and of entering or leaving rescue mode.
  *
  *   Preparing   the image is written to a new volume, while the VM runs and can fail over
- *   Stopping    the VM is halted, and its node releases the domain and the disks
+ *   Stopping    the VM is halted with its reservation, and its node releases the disks
  *
  * One transaction then switches the disks, deletes the volume that is left over and starts the VM.
  * Until then, a failure or cancellation leaves the VM's disks as they were.
@@ -22,7 +22,6 @@ import {
   createDraft,
   type Draft,
   type OperationRecord,
-  type PowerState,
   type StateView,
   type VmRecord,
 } from '../../../state/index.ts'
@@ -30,9 +29,10 @@ import { isOnline } from '../../common/lookup.ts'
 import { refusalOf } from '../../common/refuse.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { nodeUsingVolume } from '../../storage/snapshot/rollback.ts'
-import { isAssigned } from '../../storage/volume/deferred-detach.ts'
-import { HALTED, powerStateOf, setPowerState, withoutBootChange } from './power.ts'
-import { switchDisks } from './switch.ts'
+import { endInterruption, hasLeftNode, updateKeepingNode } from '../vm/interruption.ts'
+import { powerStateOf } from '../vm/phase.ts'
+import { withoutBootChange } from './power.ts'
+import { rehearseSwitch, switchDisks } from './switch.ts'
 import { discardVolume, findByIdentity } from './volumes.ts'
 
 type BootOperation = OperationType<VmRecord, 'Preparing' | 'Stopping'>
@@ -133,20 +133,26 @@ function failWhilePreparing(
 
 function halt(draft: Draft, vm: VmRecord, operation: Operation): StepResult<VmRecord> {
   if (waitingFor(draft.state, vm).length > 0) return undefined
+  rehearseSwitch(draft.state, draft.stamp, vm)
+
   const { name } = vm.meta
   const change = vm.bootChange!
   draft.put('virtualMachine', name, withoutBootChange(vm))
-  const stopping = setPowerState(draft, name, HALTED, change.graceSeconds)
+  const stopping = updateKeepingNode(draft, name, {
+    runPolicy: 'Halted',
+    graceSeconds: change.graceSeconds,
+  })
   const halted = { at: draft.stamp.now, before: powerStateOf(vm) }
   recordProgress(draft, operation.meta.name, { message: 'stopping the VM', progressPercent: 70 })
   return [{ ...stopping, bootChange: { ...change, halted } }]
 }
 
 /** Whether the node has removed the domain, and has closed the volume that the VM gives up. */
-function isReleased(state: StateView, { bootChange, meta, status }: VmRecord): boolean {
-  const { lastNode = '', node, rescue } = status
-  if (node !== '' || isAssigned(state, meta.name, lastNode)) return false
-  const { goal } = bootChange!
+function isReleased(state: StateView, vm: VmRecord): boolean {
+  if (!hasLeftNode(state, vm)) return false
+
+  const { rescue } = vm.status
+  const { goal } = vm.bootChange!
   const leaving = goal.type === 'Reinstall' ? goal.oldVolume.name : rescue?.volume
   const volume = leaving === undefined ? undefined : state.volumes.get(leaving)
   if (!volume || state.nodeIndex.vmsOf(volume.meta.name).size > 1) return true
@@ -168,10 +174,8 @@ function failWhileStopping(
     const isLate = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
     return isLate ? undo(draft, vm, "the VM's disks are still in use") : undefined
   }
-  // Leaving rescue mode must always be possible.
-  if (vm.bootChange!.goal.type === 'Unrescue') return undefined
-  const trial = createDraft(state, stamp)
-  const refusal = refusalOf(() => setPowerState(trial, vm.meta.name, switchDisks(trial, vm).power))
+
+  const refusal = refusalOf(() => rehearseSwitch(state, stamp, vm))
   if (refusal === undefined) return undefined
   return undo(draft, vm, `the VM could not start with the new disk: ${refusal}`)
 }
@@ -179,7 +183,7 @@ function failWhileStopping(
 function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (!isReleased(draft.state, vm)) return undefined
   const { message, power } = switchDisks(draft, vm)
-  return resume(draft, vm.meta.name, power, message)
+  return endInterruption(draft, vm.meta.name, power, message)
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
@@ -198,7 +202,9 @@ function undo(draft: Draft, vm: VmRecord, problem: string): readonly [VmRecord, 
   const unchanged = withoutBootChange(vm)
   draft.put('virtualMachine', vm.meta.name, unchanged)
   const message = `${problem}; ${cleanUp(draft, vm)}`
-  return halted ? resume(draft, vm.meta.name, halted.before, message) : [unchanged, message]
+  return halted
+    ? endInterruption(draft, vm.meta.name, halted.before, message)
+    : [unchanged, message]
 }
 
 /** Deletes the new volume if the VM cannot have used it, and describes the outcome. */
@@ -216,16 +222,4 @@ function cleanUp(draft: Draft, { bootChange, meta }: VmRecord): string {
 
   discardVolume(draft, goal.volume.name)
   return UNCHANGED
-}
-
-/** The VM stays halted if capacity or quota has run out meanwhile. */
-function resume(
-  draft: Draft,
-  name: string,
-  power: PowerState,
-  message: string,
-): readonly [VmRecord, string] {
-  const refusal = refusalOf(() => setPowerState(draft, name, power))
-  const vm = draft.get('virtualMachine', name)!
-  return [vm, refusal === undefined ? message : `${message}, but the VM cannot start: ${refusal}`]
 }

@@ -19,19 +19,22 @@ import {
   type VolumeIdentity,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
+import { stateAfter } from '../../common/compose.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findVm, findVolume, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseProtected } from '../../common/protection.ts'
 import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
 import { labelRequest, operationOfRequest, SUBJECT_LABEL } from '../../common/request-id.ts'
 import { refuseField } from '../../common/rules.ts'
+import { requireStartable } from '../../common/vm-holds.ts'
 import { requireImage } from '../../storage/image-copy/index.ts'
 import { blockingSnapshots } from '../../storage/replica/busy.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
+import { updateKeepingNode } from '../vm/interruption.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 import { refuseVm } from '../vm/place.ts'
 import { reinstallCloudInit, rescueCloudInit } from './cloud-init.ts'
-import { HALTED, powerStateOf, setPowerState, started } from './power.ts'
+import { rehearseSwitch } from './switch.ts'
 import { createBootVolume, createRescueVolume, requireQuota } from './volumes.ts'
 
 const IMAGE_LABEL = 'keelson.io/image-uid'
@@ -96,8 +99,8 @@ export function decideRescue(
       'both disks would have the same file system UUIDs, and the kernel could mount the wrong one',
       'use the image of another distribution',
     )
-  // Raises if a stopped VM has no capacity or quota to start.
-  setPowerState(createDraft(state, stamp), name, started(powerStateOf(vm)))
+  requireStartable(state, vm, 'cannot be rescued')
+
   const volume = createRescueVolume(draft, vm, boot, image)
   requireQuota(state, volume, volume)
   const goal: Rescue = {
@@ -131,6 +134,8 @@ function start(
   const bootChange: BootChange = { goal, ...(graceSeconds !== undefined && { graceSeconds }) }
   const changing: VmRecord = { ...vm, bootChange }
   draft.put('virtualMachine', name, changing)
+  rehearseSwitch(stateAfter(draft), draft.stamp, changing)
+
   const kind = goal.type === 'Reinstall' ? 'VirtualMachineReinstall' : 'VirtualMachineRescue'
   const message =
     goal.type === 'Unrescue'
@@ -179,14 +184,12 @@ function requireChangeable(
   refuseKubernetesOwned('VM', meta, stamp, 'edit')
   if (engineOf(state, vm) !== LIBVIRT) refuseVm(name, `${problem}: libvirt does not run it`)
   if (status.phase === 'Unknown') refuseVm(name, `${problem}: its node is offline`)
-  if (state.runningOperation('VirtualMachineClone', `vm/${name}`))
-    refuseOccupied(`VM "${name}" ${problem}: it is still being cloned`)
   requireNoConflict(state, `vm/${name}`, 'rollback', problem)
   for (const { volume } of status.disks)
-    for (const intent of ['start-vm', 'update'] as const)
+    for (const intent of ['start-vm', 'open', 'update'] as const)
       requireNoConflict(state, `volume/${volume}`, intent, `cannot be used by VM "${name}"`)
   // Raises now what the shutdown would raise later.
-  setPowerState(createDraft(state, stamp), name, HALTED, graceSeconds)
+  updateKeepingNode(createDraft(state, stamp), name, { runPolicy: 'Halted', graceSeconds })
 }
 
 function refuseInRescue({ meta: { name }, status }: VirtualMachine): void {

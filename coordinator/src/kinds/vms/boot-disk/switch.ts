@@ -1,9 +1,20 @@
 /** Changes the disks of a halted VM at the end of a reinstall, rescue or unrescue. */
 import { flatName, type VirtualMachineDisk } from '@keelson/shared/model'
-import type { Draft, PowerState, Reinstall, Rescue, VmRecord } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type PowerState,
+  type Reinstall,
+  type Rescue,
+  type Stamp,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
+import { resumeVm } from '../vm/interruption.ts'
+import { isOff, powerStateOf } from '../vm/phase.ts'
 import { diskStatuses } from '../vm/volumes.ts'
-import { isOff, started, stopped, withoutBootChange } from './power.ts'
+import { started, stopped, withoutBootChange } from './power.ts'
 import { discardVolume } from './volumes.ts'
 
 /** What was done, and the power state that the VM should get. */
@@ -21,6 +32,24 @@ export function switchDisks(draft: Draft, changing: VmRecord): Switched {
   return goal.type === 'Rescue'
     ? addRescueDisk(draft, vm, goal, before)
     : removeRescueDisk(draft, vm, before)
+}
+
+/** Raises what would keep the VM from starting after the switch, even before it has stopped. */
+export function rehearseSwitch(state: StateView, stamp: Stamp, vm: VmRecord): void {
+  const change = vm.bootChange!
+  // Leaving rescue mode must always be possible.
+  if (change.goal.type === 'Unrescue') return
+
+  const { engine: _, ...status } = vm.status
+  const halted = change.halted ?? { at: stamp.now, before: powerStateOf(vm) }
+  const trial = createDraft(state, stamp)
+  const { power } = switchDisks(trial, {
+    ...vm,
+    spec: { ...vm.spec, runPolicy: 'Halted' },
+    status,
+    bootChange: { ...change, halted },
+  })
+  resumeVm(trial, vm.meta.name, power)
 }
 
 function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {

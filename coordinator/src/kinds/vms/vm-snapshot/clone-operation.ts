@@ -88,12 +88,14 @@ function unfinished(state: StateView, vm: VmRecord): Volume[] {
 }
 
 function claims(vm: VmRecord, state: StateView): readonly Claim[] {
-  if (!vm.relocation) return []
-  return [`vm/${vm.meta.name}`, ...volumesOf(state, vm).map(volumeSubject)].map((subject) => ({
-    subject,
-    activity: 'relocating',
-    description: 'it is still being cloned',
-  }))
+  const description = 'it is still being cloned'
+  const own: Claim = { subject: `vm/${vm.meta.name}`, activity: 'cloning', description }
+  const moving = vm.relocation ? [own.subject, ...volumesOf(state, vm).map(volumeSubject)] : []
+
+  return [
+    own,
+    ...moving.map((subject): Claim => ({ subject, activity: 'relocating', description })),
+  ]
 }
 
 function waitingFor(state: StateView, vm: VmRecord): readonly Wait[] {

@@ -19,6 +19,7 @@ import {
   refuseStillDeleting,
 } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
+import { isAtRest } from '../../common/vm-holds.ts'
 import { requirePoolCapacity } from '../../storage/replica/allocation.ts'
 import { requireAvailable } from '../../storage/replica/volume-record.ts'
 import {
@@ -30,7 +31,6 @@ import {
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
-import { needsPlacement } from '../vm/phase.ts'
 
 /** The snapshots, or the rollback, of all disks must fit in one transaction. */
 const MAX_DISKS = 16
@@ -93,7 +93,7 @@ export function snapshotVmDisks(
     }
   })
   const isCoordinated = needsCoordination(items)
-  checkPools(state, vm, items, isCoordinated && vm.status.node !== '')
+  checkPools(state, vm, items, isCoordinated && vm.status.node !== '' && !isAtRest(state, vm))
   const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
   const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
   return {
@@ -140,10 +140,10 @@ function checkPools(
     }
 }
 
-/** Without DRBD, only pausing the guest suspends its writes. Undefined for a halted VM. */
+/** Without DRBD, only pausing the guest suspends its writes. Undefined if no guest can run. */
 function nodeToPause(state: StateView, vm: VirtualMachine): string | undefined {
   const { engine, node, phase } = vm.status
-  if (node === '' && !needsPlacement(vm.spec)) return undefined
+  if (isAtRest(state, vm)) return undefined
   if (node === '' || !engine) refuse(vm, `it is ${phase}`, 'wait until it runs, or stop it')
   if (engine.name !== LIBVIRT)
     refuse(

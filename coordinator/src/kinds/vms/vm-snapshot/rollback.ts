@@ -1,13 +1,14 @@
 /**
  * Rolls a VM back to a snapshot.
  *
- *   Stopping    the VM is halted, and its node releases the domain and the disks; can be cancelled
+ *   Stopping    the VM is halted with its reservation, and releases its disks; can be cancelled
  *   Restoring   all volumes roll back, having started in one transaction with the change of spec
  *
  * The VM cannot be changed or started meanwhile, so no guest sees a mix of old and new disks.
  */
 import {
   type Operation,
+  sameData,
   subjectName,
   type VirtualMachine,
   type VirtualMachineRollback,
@@ -30,13 +31,13 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import { enforceQuotas } from '../../cluster/tenant/quota.ts'
-import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
-import { derivedUid, includeDecision } from '../../common/compose.ts'
+import { derivedUid, includeDecision, stateAfter } from '../../common/compose.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findSnapshot, findVm, findVolume } from '../../common/lookup.ts'
-import { refusalOf, refuseOccupied } from '../../common/refuse.ts'
+import { notPlaceable, refusalOf, refuseOccupied } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
+import { isWithheld } from '../../common/vm-holds.ts'
 import {
   decideRollbackSnapshot,
   nodeUsingVolume,
@@ -44,8 +45,10 @@ import {
 } from '../../storage/snapshot/rollback.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
+import { endInterruption, hasLeftNode, updateKeepingNode } from '../vm/interruption.ts'
 import { hasFinished, needsPlacement } from '../vm/phase.ts'
-import { decideUpdateVirtualMachine } from '../vm/update.ts'
+import { placeExistingVm, placeRunningVm, withoutPlacement, withPlacement } from '../vm/place.ts'
+import { withReservationFor } from '../vm/reservation.ts'
 import { findVmSnapshot, requireUsable } from './status.ts'
 
 /** A guest has two minutes to shut down. A node that takes this long is not going to answer. */
@@ -80,7 +83,10 @@ export function decideRollbackVm(
   const restored = updateVm(createDraft(state, stamp), vm, restoredSpec(vm, snapshot))
   const kept = new Set(restored.spec.disks.map(volumeOf))
   const detached = vm.spec.disks.map(volumeOf).filter((volume) => !kept.has(volume))
-  const halted = updateVm(draft, vm, { ...vm.spec, runPolicy: 'Halted' })
+  const halted = withReservationFor(
+    updateKeepingNode(draft, name, { runPolicy: 'Halted' }),
+    restored,
+  )
   const message = `waiting for the VM to stop before rolling back to ${command.snapshot}`
   const operation = startOperation(draft, 'VirtualMachineRollback', `vm/${name}`, message)
   recordRequest(draft, operation, requestId, snapshot)
@@ -89,7 +95,7 @@ export function decideRollbackVm(
     operation,
     restoring: false,
     runPolicy: hasFinished(vm) ? 'Halted' : vm.spec.runPolicy,
-    poweredOn: restart && vm.status.poweredOn === true,
+    poweredOn: (restart || isWithheld(state, vm)) && vm.status.poweredOn === true,
   }
   draft.put('virtualMachine', name, { ...halted, status: { ...halted.status, rollback } })
   draft.event('Normal', 'VirtualMachineRollback', `vm/${name}`, `to ${command.snapshot}`)
@@ -164,28 +170,27 @@ function withoutRollback(vm: VirtualMachine): VirtualMachine {
 function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): VirtualMachine {
   const { name } = vm.meta
   draft.put('virtualMachine', name, withoutRollback(vm))
-  includeDecision(draft, (state) => {
-    const decision = decideUpdateVirtualMachine(state, {
-      type: 'UpdateVirtualMachine',
-      stamp: draft.stamp,
-      name,
-      spec,
-      setLabels: {},
-      removeLabels: [],
-      expectedResourceVersion: 0,
-    })
-    enforceQuotas(state, decision.writes)
-    return decision
-  })
-  return draft.get('virtualMachine', name)!
+
+  const value = updateKeepingNode(draft, name, { spec })
+  enforceQuotas(draft.state, [{ kind: 'virtualMachine', id: name, value }])
+  return value
+}
+
+/** Fits the reservation to the restored CPUs and memory. Raises before any disk has changed. */
+function placeRestored(draft: Draft, vm: VirtualMachine): void {
+  const state = stateAfter(draft)
+  const placement =
+    placeRunningVm(state, vm, vm.status.node) ?? placeExistingVm(state, vm, {}, false)
+  if (placement.node === '') throw notPlaceable(placement.report)
+
+  draft.put('virtualMachine', vm.meta.name, withPlacement(state, vm, placement, draft.stamp.now))
 }
 
 /** The node must also have removed the domain, whose firmware files would outlive the rollback. */
-function isReleased(state: StateView, { meta, status }: VirtualMachine): boolean {
-  const { lastNode = '', node, rollback } = status
-  const assignment = assignmentRecordId(lastNode, { kind: 'machine', name: meta.name })
-  if (node !== '' || state.table('hostItem').has(assignment)) return false
-  const disks = state.table('vmSnapshot').get(rollback!.snapshot)?.status.disks ?? []
+function isReleased(state: StateView, vm: VirtualMachine): boolean {
+  if (!hasLeftNode(state, vm)) return false
+
+  const disks = state.table('vmSnapshot').get(vm.status.rollback!.snapshot)?.status.disks ?? []
   return !disks
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
     .some((volume) => nodeUsingVolume(state, volume))
@@ -200,7 +205,11 @@ function restore(
   const rollback = { ...vm.status.rollback!, restoring: true }
   const saved = findVmSnapshot(draft.state, rollback.snapshot)
   requireUsable(draft.state, saved)
-  updateVm(draft, vm, restoredSpec(vm, saved))
+
+  const updated = updateVm(draft, vm, restoredSpec(vm, saved))
+  const willRun = needsPlacement(rollback) && vm.status.node !== ''
+  if (willRun && !sameData(updated.spec.compute, vm.spec.compute)) placeRestored(draft, updated)
+
   for (const { snapshot } of saved.status.disks) {
     const stamp: Stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, snapshot) }
     includeDecision(draft, (state) =>
@@ -229,7 +238,7 @@ function abandon(
   return problem === undefined ? undefined : end(draft, vm, `${problem}; no disk was changed`)
 }
 
-function failOnLostDisk({ state }: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
+function failOnLostDisk({ stamp, state }: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const lost = vm.status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return true
@@ -240,7 +249,8 @@ function failOnLostDisk({ state }: Draft, vm: VirtualMachine): StepResult<Virtua
   })
   if (!lost) return undefined
   const problem = `disk "${lost.name}" or its snapshot was lost`
-  return [withoutRollback(vm), `${problem}; the VM stays halted, so check its disks`]
+  const halted = withoutPlacement(state, withoutRollback(vm), stamp.now)
+  return [halted, `${problem}; the VM stays halted, so check its disks`]
 }
 
 function finish(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
@@ -249,11 +259,8 @@ function finish(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   return end(draft, vm, `rolled back to ${rollback!.snapshot}`)
 }
 
-/** Gives the VM its run policy back. It stays halted if capacity or quota has run out meanwhile. */
+/** Gives the VM its run policy back. */
 function end(draft: Draft, vm: VirtualMachine, message: string): StepResult<VirtualMachine> {
-  const { poweredOn, runPolicy } = vm.status.rollback!
-  const problem = refusalOf(() => updateVm(draft, vm, { ...vm.spec, runPolicy }))
-  const next = draft.get('virtualMachine', vm.meta.name)!
-  if (problem !== undefined) return [next, `${message}, but the VM cannot start: ${problem}`]
-  return [poweredOn ? { ...next, status: { ...next.status, poweredOn } } : next, message]
+  draft.put('virtualMachine', vm.meta.name, withoutRollback(vm))
+  return endInterruption(draft, vm.meta.name, vm.status.rollback!, message)
 }

@@ -19,7 +19,8 @@ import { decidePowerVirtualMachine } from './power.ts'
 import { decideReportVirtualMachine } from './report.ts'
 import { virtualMachines } from './resource.ts'
 import { tenancy } from './tenancy.ts'
-import { decideRefreshVirtualMachines, decideUpdateVirtualMachine } from './update.ts'
+import { decideRefreshVirtualMachines } from './update.ts'
+import { decideUpdateRequest } from './update-request.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
@@ -47,6 +48,8 @@ declare module '../../common/command.ts' {
       readonly spec?: VirtualMachineSpec
       readonly runPolicy?: RunPolicy
       readonly graceSeconds?: number | undefined
+      /** For an operation that halts the VM, and will start it again. */
+      readonly keepsNode?: boolean
       /** Without a name it is changed here again. */
       readonly kubernetes?: KubernetesObject
       /** 0 does not check. */
@@ -97,7 +100,7 @@ export const virtualMachine = defineKind({
   decisions: {
     ReportKubeVirt: decideReportKubeVirt,
     CreateVirtualMachine: decideCreateVirtualMachine,
-    UpdateVirtualMachine: decideUpdateVirtualMachine,
+    UpdateVirtualMachine: decideUpdateRequest,
     PowerVirtualMachine: decidePowerVirtualMachine,
     MoveVirtualMachine: decideMoveVirtualMachine,
     DeleteVirtualMachine: decideDeleteVirtualMachine,

@@ -1,10 +1,15 @@
 /** Sends libvirt VMs to the agents of their nodes, and records the agents' status reports. */
 
 import type { ItemPart } from '@keelson/shared/node-items'
-import type { Draft, StateView } from '../../../state/index.ts'
+import {
+  type Draft,
+  interruptedPower,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
-import { isShutDown } from '../../common/lookup.ts'
 import type { Report, TrackedOnNodes } from '../../common/on-nodes.ts'
+import { isWithheld } from '../../common/vm-holds.ts'
 import { diskCopyOrderOf, recordCopyStatus } from '../../storage/migration/on-nodes.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
@@ -24,8 +29,10 @@ import {
 } from './live-migration.ts'
 import { liveMigrationTarget } from './migratability.ts'
 import { recordRelay } from './migration-relay.ts'
+import { isOnNode, needsPlacement } from './phase.ts'
 import { recordEngineReport } from './report.ts'
-import { isHeldBySuspension, withheldVms } from './suspension.ts'
+import { removalStopSeconds } from './stop-grace.ts'
+import { withheldVms } from './suspension.ts'
 
 /** A VM is on its node, and on the target too during a live migration. */
 export const onNodes: TrackedOnNodes<'machine'> = {
@@ -48,8 +55,14 @@ export const onNodes: TrackedOnNodes<'machine'> = {
     }
   },
   removal(state, name): ItemPart<'machine', 'removal'> {
-    const meta = state.virtualMachines.get(name)?.meta
-    return !meta || meta.deletionRequestedAt !== undefined ? { isDeleted: true } : {}
+    const vm = state.virtualMachines.get(name)
+    if (!vm) return { isDeleted: true }
+
+    const maxStopSeconds = removalStopSeconds(vm)
+    return {
+      ...(vm.meta.deletionRequestedAt !== undefined && { isDeleted: true }),
+      ...(maxStopSeconds !== undefined && { maxStopSeconds }),
+    }
   },
   assigned(draft, assignment) {
     const { name, node } = assignment
@@ -85,7 +98,15 @@ function nodesOf(state: StateView, name: string): readonly string[] {
   if (node === '' || !isRunByAgent(state, vm)) return []
   const target = liveMigrationTarget(state, vm)
   if (target) return [node, target]
-  return isShutDown(state) || isHeldBySuspension(state, vm) ? [] : [node]
+  return isWithheld(state, vm) || hasStoppedForOperation(state, vm) ? [] : [node]
+}
+
+/** The node reports Stopping again while it removes the domain, which must not bring it back. */
+function hasStoppedForOperation(state: StateView, vm: VmRecord): boolean {
+  if (needsPlacement(vm.spec) || !interruptedPower(vm)) return false
+
+  const id = assignmentRecordId(vm.status.node, { kind: 'machine', name: vm.meta.name })
+  return !isOnNode(vm) || state.table('hostItem').get(id)?.isLeaving === true
 }
 
 function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'machine'>): void {

@@ -5,9 +5,9 @@ import type {
   VirtualMachinePhase,
   VirtualMachineSpec,
 } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
-import { isOnline, isShutDown } from '../../common/lookup.ts'
-import { isHeldBySuspension } from './suspension.ts'
+import type { PowerState, StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { isWithheld } from '../../common/vm-holds.ts'
 
 /** Whether a VM is to have a place. */
 export function needsPlacement({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
@@ -35,7 +35,23 @@ export function hasGuest(vm: VirtualMachine): boolean {
 
 /** Halting such a VM and restoring its run policy would run its guest a second time. */
 export function hasFinished({ spec, status }: VirtualMachine): boolean {
-  return status.phase === 'Stopped' && ['Once', 'RerunOnFailure'].includes(spec.runPolicy)
+  // A held VM is Stopped too, but no engine has seen its guest end.
+  const hasStopped = status.phase === 'Stopped' && status.engine !== undefined
+  return hasStopped && ['Once', 'RerunOnFailure'].includes(spec.runPolicy)
+}
+
+/** Stopped, without a reservation. */
+export const HALTED: PowerState = { runPolicy: 'Halted', poweredOn: false }
+
+/** The state that brings the VM back as it is now. */
+export function powerStateOf(vm: VirtualMachine): PowerState {
+  if (hasFinished(vm)) return HALTED
+  return { runPolicy: vm.spec.runPolicy, poweredOn: vm.status.poweredOn === true }
+}
+
+/** Whether no guest runs in this state. */
+export function isOff({ poweredOn, runPolicy }: PowerState): boolean {
+  return runPolicy === 'Halted' || (runPolicy === 'Manual' && !poweredOn)
 }
 
 /** Whether its guest is on the node that the VM has, as far as anybody knows. */
@@ -50,7 +66,9 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   const { engine, node } = status
   if (meta.deletionRequestedAt !== undefined) return 'Deleting'
   if (node === '') return needsPlacement(spec) ? 'Pending' : 'Stopped'
-  if (!engine && (isShutDown(state) || isHeldBySuspension(state, vm))) return 'Stopped'
+  if (!engine && isWithheld(state, vm)) return 'Stopped'
+  // An operation has halted it, and keeps its reservation.
+  if (!needsPlacement(spec) && !isOnNode(vm)) return 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'
   // Its place is given up when it has stopped, not before.
   if (!needsPlacement(spec)) return 'Stopping'

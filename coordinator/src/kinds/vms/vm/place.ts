@@ -27,6 +27,7 @@ import { seedFitsOnNode } from '../cloud-init/index.ts'
 import { ENGINE_CONDITION_TYPES, engineConditions } from './engine-conditions.ts'
 import { whyQemuTooOld } from './layout.ts'
 import { needsPlacement, vmPhase } from './phase.ts'
+import { HELD, heldCondition } from './run-state.ts'
 import { unsupportedSettings, whyAgentTooOld } from './unsupported.ts'
 import { newVolumesOf } from './volumes.ts'
 
@@ -199,11 +200,14 @@ export function withDerivedStatus(
 ): VirtualMachine {
   const phase = vmPhase(state, vm)
   const engine = engineConditions(state, vm, phase)
-  const found = [placedCondition(vm), compliantCondition(state, vm), ...engine]
+  const held = heldCondition(state, vm)
+  const found = [placedCondition(vm), compliantCondition(state, vm), ...engine.concat(held ?? [])]
   const told = new Set(found.map(({ type }) => type))
   const conditions = found
     .reduce((all, condition) => setCondition(all, condition, now), withGuarantee(state, vm, now))
-    .filter(({ type }) => told.has(type) || !ENGINE_CONDITION_TYPES.includes(type))
+    .filter(
+      ({ type }) => told.has(type) || (type !== HELD && !ENGINE_CONDITION_TYPES.includes(type)),
+    )
   return { ...vm, status: { ...vm.status, phase, conditions } }
 }
 

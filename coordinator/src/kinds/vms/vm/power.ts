@@ -6,6 +6,7 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findVm, refuseStillDeleting } from '../../common/lookup.ts'
+import { isWithheld, requireStartable } from '../../common/vm-holds.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { hasGuest, needsPlacement } from './phase.ts'
 import { refuseVm, withDerivedStatus } from './place.ts'
@@ -17,7 +18,9 @@ type Asked = CommandOf<'PowerVirtualMachine'>
 export function decidePowerVirtualMachine(state: StateView, command: Asked): Decision {
   const { action, name, seenStarts, stamp } = command
   const vm = findVm(state, name)
-  refusePower(vm, command)
+  if (action !== 'Stop') requireStartable(state, vm, `cannot ${action.toLowerCase()}`)
+  // A held VM has no engine, but can be told to stay off after the hold.
+  refusePower(vm, command, action === 'Stop' && isWithheld(state, vm))
   requireNoConflict(state, `vm/${name}`, 'power', `cannot ${action.toLowerCase()}`)
   const draft = createDraft(state, stamp)
   const { poweredOn = false, starts = 0 } = vm.status
@@ -40,7 +43,11 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
   return draft.decision({ name })
 }
 
-function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: Asked): void {
+function refusePower(
+  { meta, spec, status }: VirtualMachine,
+  { action, stamp }: Asked,
+  needsNoEngine: boolean,
+): void {
   const { name } = meta
   const { engine, node } = status
   const verb = action.toLowerCase()
@@ -49,6 +56,7 @@ function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: 
   if (!needsPlacement(spec)) refuseVm(name, 'is halted', `keelson vm start ${name}`)
   if (action !== 'Restart' && spec.runPolicy !== 'Manual')
     refuseVm(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
+  if (needsNoEngine) return
   if (!engine || node === '') refuseVm(name, 'is not running on any node')
   // The others are not started again by KubeVirt when their guest is taken away.
   if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always')

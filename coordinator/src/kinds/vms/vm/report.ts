@@ -1,7 +1,7 @@
 /** Records a VM's node and status, as its engine (libvirt or KubeVirt) reports them. */
 
 import { type EngineReport, sameData, type VirtualMachine } from '@keelson/shared/model'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, interruptedPower, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVm, isOnline } from '../../common/lookup.ts'
 import { withGuestAddresses } from '../../networks/network/port-allocation.ts'
@@ -69,8 +69,11 @@ function settled(
   const { engine } = told.status
   const isWanted =
     needsPlacement(told.spec) && (engine || told.meta.deletionRequestedAt === undefined)
-  if (!isWanted && !isOnNode(told))
-    return withoutPlacement(state, endMigration(draft, told, 'Failed', 'it has stopped'), stamp.now)
+  if (!isWanted && !isOnNode(told)) {
+    const settle = interruptedPower(told) ? withDerivedStatus : withoutPlacement
+    return settle(state, endMigration(draft, told, 'Failed', 'it has stopped'), stamp.now)
+  }
+
   const vm = applyMigrationReport(draft, told, before)
   const { node } = vm.status
   const runsOn = engine?.phase === 'Running' ? engine.node : ''

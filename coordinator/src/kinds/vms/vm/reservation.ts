@@ -31,6 +31,21 @@ export function reservationWithGuest(
   }
 }
 
+/** The VM with the CPU time, memory and quota that it will need as `later`. */
+export function withReservationFor(vm: VirtualMachine, later: VirtualMachine): VirtualMachine {
+  const has = vm.status.reserved
+  const needs = later.status.reserved
+  if (!has || !needs || sameData(vm.spec.compute, later.spec.compute)) return vm
+
+  const reserved: HostReservation = {
+    ...has,
+    heldCompute: heldCompute(later),
+    cpuMillis: Math.max(has.cpuMillis, needs.cpuMillis),
+    memoryBytes: Math.max(has.memoryBytes, needs.memoryBytes),
+  }
+  return { ...vm, status: { ...vm.status, reserved } }
+}
+
 /** What a node sets aside for a VM by its spec, wherever on the node that is. */
 export function reservationFromSpec(
   state: StateView,

@@ -2,6 +2,7 @@
 import type { Draft, VmRecord } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { refuseField } from '../../common/rules.ts'
+import { isWithheld } from '../../common/vm-holds.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { isOnNode } from './phase.ts'
 
@@ -13,6 +14,18 @@ export function stopSecondsOf({ status, stopGrace }: VmRecord): number {
   const { startedAt = 0, starts = 0 } = status
   const applies = stopGrace && (stopGrace.starts === starts || stopGrace.startedAt === startedAt)
   return applies ? stopGrace.seconds : DEFAULT_SECONDS
+}
+
+/**
+ * Limits a requested grace period when the VM is removed from its node. Otherwise a tenant could
+ * delay its suspension or deletion, or a cluster shutdown, by a day. Undefined for no limit.
+ */
+export function removalStopSeconds(vm: VmRecord): number | undefined {
+  if (!vm.stopGrace) return undefined
+
+  // An administrator's own VM may take its time during a shutdown.
+  const isOwn = vm.meta.tenant === undefined
+  return Math.min(stopSecondsOf(vm), isOwn ? MAX_SECONDS : DEFAULT_SECONDS)
 }
 
 /** Sets the grace period for the current run of a guest, and returns the changed VM. */
@@ -35,6 +48,9 @@ export function setStopGrace(
   if (!isOnNode(vm) || stopSecondsOf(vm) === seconds) return vm
   const changed = { ...vm, stopGrace: { seconds, starts, startedAt } }
   draft.put('virtualMachine', name, changed)
+  // No controller updates the item of a VM that is being removed.
+  if (vm.status.node !== '' && isWithheld(draft.state, vm)) draft.touchNode(vm.status.node)
+
   const message = seconds === 0 ? 'without a shutdown' : `unless it shuts down within ${seconds} s`
   draft.event('Normal', 'VirtualMachinePowerOff', `vm/${name}`, message)
   return changed

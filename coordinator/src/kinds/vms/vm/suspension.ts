@@ -1,28 +1,14 @@
-/** Finds the VMs that the suspension of their tenant keeps stopped. */
+/** Lists the VMs that are withheld from their nodes, and those that a suspension cannot stop. */
 import { isWithin, type VirtualMachine } from '@keelson/shared/model'
-import { createSelection, engineOf, type StateView, suspensionOf } from '../../../state/index.ts'
+import { createSelection, engineOf, type StateView } from '../../../state/index.ts'
 import { LIBVIRT } from './libvirt.ts'
-
-/** Whether the VM is withheld from its node. It keeps its reservation, so it can always resume. */
-export function isHeldBySuspension(state: StateView, vm: VirtualMachine): boolean {
-  if (!suspensionOf(state, vm.meta.tenant)?.stopVms) return false
-  return engineOf(state, vm) === LIBVIRT && !hasEnded(vm)
-}
-
-/** Only its node knows that the guest has ended. If the VM left, it would later run again. */
-function hasEnded({ spec: { runPolicy }, status: { engine } }: VirtualMachine): boolean {
-  if (runPolicy === 'Always') return false
-  return (
-    engine?.phase === 'Stopped' || (engine?.phase === 'Failed' && runPolicy !== 'RerunOnFailure')
-  )
-}
 
 const withheld = createSelection(
   ({ status }: VirtualMachine) =>
     status.node !== '' && !status.engine && status.phase === 'Stopped',
 )
 
-/** VMs that go back to their nodes when a suspension ends, although their records do not change. */
+/** VMs that go back to their nodes when a hold ends, although their records do not change. */
 export function withheldVms(state: StateView): readonly string[] {
   return withheld(state.virtualMachines).map(({ meta }) => meta.name)
 }

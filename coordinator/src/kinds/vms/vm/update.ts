@@ -11,7 +11,13 @@ import {
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { checkRules, demandOfVm, type VmPlacement } from '../../../placement/index.ts'
-import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  interruptedPower,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findVm, refuseStillDeleting, requireFound } from '../../common/lookup.ts'
@@ -27,7 +33,9 @@ import { recordVmPlacementWarnings } from './migration.ts'
 import { isOnNode, needsPlacement, vmPhase } from './phase.ts'
 import { placeExistingVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
 import { withPower } from './power.ts'
+import { rejoinDisks } from './rejoin-disks.ts'
 import { heldAfterResize, reservationWithGuest } from './reservation.ts'
+import { HELD, heldCondition } from './run-state.ts'
 import { setStopGrace } from './stop-grace.ts'
 import { refuseUnsupported } from './unsupported.ts'
 import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
@@ -87,7 +95,7 @@ export function decideUpdateVirtualMachine(
   const reserved = reservationWithGuest(before, placement?.reserved)
   const next = placement
     ? withPlacement(state, vm, { ...placement, reserved }, stamp.now)
-    : needsPlacement(spec) || isOnNode(vm)
+    : needsPlacement(spec) || isOnNode(vm) || command.keepsNode || interruptedPower(vm)
       ? withDerivedStatus(state, vm, stamp.now)
       : withoutPlacement(state, vm, stamp.now)
   draft.put('virtualMachine', name, next)
@@ -234,6 +242,8 @@ export function decideRefreshVirtualMachines(
 ): Decision {
   const draft = createDraft(state, command.stamp)
   const going = command.machines.find((name) => isOver(state, state.virtualMachines.get(name)))
+  let hasPlaced = false
+
   for (const name of command.machines) {
     const vm = state.virtualMachines.get(name)
     if (!vm) continue
@@ -241,6 +251,12 @@ export function decideRefreshVirtualMachines(
       finishVmDeletion(draft, vm)
       continue
     }
+    // A second placement would not see the capacity that the first has taken.
+    if (!hasPlaced && rejoinDisks(draft, vm)) {
+      hasPlaced = true
+      continue
+    }
+
     const next = withDerivedStatus(state, vm, command.stamp.now)
     if (!sameData(next, vm)) draft.put('virtualMachine', name, next)
   }
@@ -255,5 +271,9 @@ function isOver(state: StateView, vm: VirtualMachine | undefined): boolean {
 export function hasStalePhase(state: StateView, name: string): boolean {
   const vm = state.virtualMachines.get(name)
   if (!vm) return false
+
+  const shown = vm.status.conditions.find(({ type }) => type === HELD)
+  if (shown?.message !== heldCondition(state, vm)?.message) return true
+
   return vm.status.phase !== vmPhase(state, vm) || canFinishVmDeletion(state, vm)
 }

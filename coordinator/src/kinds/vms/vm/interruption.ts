@@ -1,0 +1,104 @@
+/**
+ * Stops a VM for an operation, and starts it afterward. In between it keeps its node and its quota,
+ * so a lowered quota, a cordon or another VM cannot leave it halted.
+ */
+import {
+  createDraft,
+  type Draft,
+  type PowerState,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
+import { enforceQuotas } from '../../cluster/tenant/quota.ts'
+import type { CommandOf } from '../../common/command.ts'
+import { includeDecision, stateAfter } from '../../common/compose.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { refusalOf } from '../../common/refuse.ts'
+import { findUnreachableDisk } from '../../common/vm-holds.ts'
+import { isAssigned } from '../../storage/volume/deferred-detach.ts'
+import { requireSeedFits } from '../cloud-init/index.ts'
+import { isOnNode, needsPlacement } from './phase.ts'
+import { withDerivedStatus, withoutPlacement } from './place.ts'
+import { decideUpdateVirtualMachine } from './update.ts'
+
+type VmChange = Pick<CommandOf<'UpdateVirtualMachine'>, 'graceSeconds' | 'runPolicy' | 'spec'>
+
+/**
+ * Updates the VM like a user, but never releases its node. The draft's VM must lack the record of
+ * its operation, whose claim would refuse this. The caller adds it, for `interruptedPower`.
+ */
+export function updateKeepingNode(draft: Draft, name: string, change: VmChange): VmRecord {
+  includeDecision(draft, (state) =>
+    decideUpdateVirtualMachine(state, {
+      ...change,
+      type: 'UpdateVirtualMachine',
+      stamp: draft.stamp,
+      name,
+      keepsNode: true,
+      setLabels: {},
+      removeLabels: [],
+      expectedResourceVersion: 0,
+    }),
+  )
+  return draft.get('virtualMachine', name)!
+}
+
+/** Whether the guest has stopped, and its node has removed the domain. */
+export function hasLeftNode(state: StateView, vm: VmRecord): boolean {
+  const { lastNode = '', node } = vm.status
+  if (node !== '' && isOnNode(vm)) return false
+  return !isAssigned(state, vm.meta.name, node || lastNode)
+}
+
+/** Ends the interruption. If the VM cannot start, this raises and leaves the draft unchanged. */
+export function resumeVm(draft: Draft, name: string, power: PowerState): void {
+  const state = stateAfter(draft)
+  const vm = draft.get('virtualMachine', name)!
+  const { node } = vm.status
+  if (node === '' || isOnNode(vm)) return setPower(draft, vm, power)
+
+  const released = withoutPlacement(state, vm, draft.stamp.now)
+  if (!needsPlacement(power) || findUnreachableDisk(state, vm, node)) {
+    return setPower(draft, released, power)
+  }
+
+  // The guest is known to have stopped, so it need not wait for an offline node.
+  const hasMoved = !isOnline(state, node) && !refusalOf(() => setPower(draft, released, power))
+  if (!hasMoved) setPower(draft, vm, power)
+}
+
+/** The same as the last step of an operation. A VM that cannot start stays halted. */
+export function endInterruption(
+  draft: Draft,
+  name: string,
+  power: PowerState,
+  message: string,
+): readonly [VmRecord, string] {
+  const refusal = refusalOf(() => resumeVm(draft, name, power))
+  const vm = draft.get('virtualMachine', name)!
+  if (refusal === undefined) return [vm, message]
+
+  const settle = isOnNode(vm) ? withDerivedStatus : withoutPlacement
+  return [
+    settle(draft.state, vm, draft.stamp.now),
+    `${message}, but the VM cannot start: ${refusal}`,
+  ]
+}
+
+function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerState): void {
+  const { name } = vm.meta
+
+  includeDecision(draft, (state) => {
+    const attempt = createDraft(state, draft.stamp)
+    attempt.put('virtualMachine', name, vm)
+    const updated = updateKeepingNode(attempt, name, { runPolicy })
+    const value = poweredOn ? { ...updated, status: { ...updated.status, poweredOn } } : updated
+
+    // The state before this transaction still counts the VM, even if it changes nodes now.
+    enforceQuotas(draft.state, [{ kind: 'virtualMachine', id: name, value }])
+    if (runPolicy !== 'Halted') requireSeedFits(state, value.status.node, value)
+
+    attempt.put('virtualMachine', name, value)
+    return attempt.decision({ name })
+  })
+}

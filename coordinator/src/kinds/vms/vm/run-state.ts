@@ -1,0 +1,34 @@
+/** Answers whether a VM is meant to run, is stopped or is held, and by what. */
+import type { Condition } from '@keelson/shared/model'
+import { interruptedPower, type StateView, type VmRecord } from '../../../state/index.ts'
+import { findVmHold, type VmHold } from '../../common/vm-holds.ts'
+import { isOff, powerStateOf } from './phase.ts'
+
+/** What should be true of a VM's guest. Its phase says how far the node has got. */
+export type VmRunState =
+  | { readonly intent: 'Run' | 'Stop'; readonly hold?: undefined }
+  | { readonly intent: 'Held'; readonly hold: VmHold }
+
+/** `Stop` if the VM was stopped, has finished or is being deleted. `Held` if it would run. */
+export function vmRunState(state: StateView, vm: VmRecord): VmRunState {
+  const power = interruptedPower(vm) ?? powerStateOf(vm)
+  if (isOff(power) || vm.meta.deletionRequestedAt !== undefined) return { intent: 'Stop' }
+
+  const hold = findVmHold(state, vm)
+  return hold ? { intent: 'Held', hold } : { intent: 'Run' }
+}
+
+/** The type of the condition that only a held VM has. */
+export const HELD = 'Held'
+
+/** Undefined unless the VM is held. */
+export function heldCondition(
+  state: StateView,
+  vm: VmRecord,
+): Omit<Condition, 'lastTransitionAt'> | undefined {
+  const { hold } = vmRunState(state, vm)
+  if (!hold) return undefined
+
+  const message = hold.remedy === '' ? hold.message : `${hold.message}; ${hold.remedy}`
+  return { type: HELD, status: 'True', reason: hold.kind, message }
+}

@@ -1,0 +1,50 @@
+/** Refuses or explains the parts of a user's VM update that cannot take effect now. */
+import { type CloudInit, sameData } from '@keelson/shared/model'
+import type { StateView, VmRecord } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findVm } from '../../common/lookup.ts'
+import { requireStartable } from '../../common/vm-holds.ts'
+import { vmRunState } from './run-state.ts'
+import { decideUpdateVirtualMachine } from './update.ts'
+
+/** The outcome's notes are warnings. */
+export function decideUpdateRequest(
+  state: StateView,
+  command: CommandOf<'UpdateVirtualMachine'>,
+): Decision {
+  const { name, runPolicy, spec } = command
+  const before = findVm(state, name)
+  // This is how clients start a VM. A whole spec can still be applied during a hold.
+  if (runPolicy === 'Always') requireStartable(state, before)
+
+  const { outcome, writes } = decideUpdateVirtualMachine(state, command)
+  const written = writes.filter((write) => write.kind === 'virtualMachine')
+  const after = written.find(({ id }) => id === name)?.value ?? before
+
+  const notes = cloudInitWarnings(before, after)
+  const { hold } = vmRunState(state, after)
+  if (hold && (runPolicy || spec)) notes.push(`the VM cannot run yet: ${hold.message}`)
+
+  return { writes, outcome: notes.length > 0 ? { ...outcome, notes } : outcome }
+}
+
+/** A new instance ID would apply them, but would also rerun user data that can format disks. */
+function cloudInitWarnings(before: VmRecord, after: VmRecord): string[] {
+  const old = before.spec.cloudInit
+  const hasBooted = before.status.startedAt !== undefined || before.status.phase === 'Running'
+  if (!old || !hasBooted) return []
+
+  const { name } = before.meta
+  const next: CloudInit = after.spec.cloudInit ?? { sshKeys: [], userData: old.userData }
+  const warnings: string[] = []
+
+  if (!sameData(old.sshKeys.toSorted(), next.sshKeys.toSorted())) {
+    warnings.push(
+      `the guest keeps its old SSH keys, because cloud-init installs them only on first boot; edit ~/.ssh/authorized_keys in the guest, or if you cannot log in: keelson vm rescue ${name} --image IMAGE`,
+    )
+  }
+  if (old.userData !== next.userData) {
+    warnings.push('cloud-init runs most user data only on first boot, or after a reinstall')
+  }
+  return warnings
+}
