@@ -1,4 +1,4 @@
-/** An agent for tests: it validates what it is sent as a real one does, and obeys at once. */
+/** Connects the agent model to a coordinator, and validates desired states as a real agent does. */
 
 import { SessionResponse } from '@keelson/shared/api'
 import { coordinatorMessageCodec } from '@keelson/shared/codec'
@@ -6,7 +6,6 @@ import { errorChain } from '@keelson/shared/errors'
 import { MESSAGE_LIMIT_BYTES } from '@keelson/shared/grpc'
 import {
   type CoordinatorMessage,
-  type DesiredItem,
   type DesiredState,
   type HardwareSection,
   type ObservedItem,
@@ -14,15 +13,19 @@ import {
   type PortReading,
   withDelta,
 } from '@keelson/shared/model'
-import { decodeItem, specField } from '@keelson/shared/node-items'
+import { decodeItem } from '@keelson/shared/node-items'
 import { summarizeStoredState } from '../../agent/src/ledger/index.ts'
 import { readBridgeSpec } from '../../agent/src/networks/bridges/spec.ts'
 import { readDesiredNetworking } from '../../agent/src/networks/ovn/desired-state.ts'
 import { readDesiredVm } from '../../agent/src/vms/spec.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
 import type { AgentSession } from '../../coordinator/src/nodes/dispatch/index.ts'
-import { convergedReport, drbdOf, helloOf } from '../../coordinator/src/testing/index.ts'
-import { replicationState } from '../../coordinator/src/testing/replicated.ts'
+import {
+  convergedReport,
+  drbdOf,
+  helloOf,
+  updateGuests,
+} from '../../coordinator/src/testing/index.ts'
 import type { BackupStore } from './backup-store.ts'
 
 interface PoolBehavior {
@@ -102,7 +105,6 @@ export function createTestAgent(
   const apart = new Map<string, number>()
   const statuses = new Map<string, ObservedItem['status']>()
   let desired: DesiredState | undefined
-  let items: readonly ObservedItem[] = []
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
   let hasNews = false
   let quorum: { readonly quorum?: boolean; readonly suspended?: readonly string[] } = {}
@@ -114,7 +116,7 @@ export function createTestAgent(
     else return true
     try {
       validate(desired)
-      items = (desired.items ?? []).map((item) => carryOut(item, guests))
+      updateGuests(guests, desired)
     } catch (error) {
       problems.push(`${node}: ${errorChain(error)}`)
     }
@@ -123,26 +125,25 @@ export function createTestAgent(
   }
 
   function observe({ pipeline }: Term): ObservedState {
-    const storage = convergedReport(pipeline.state, node, { ...desired!, items: [] })
     const jobs = backupStore.report(desired!)
-    const replicas = storage.replicas.map((replica, index) => {
-      const replication = apart.size > 0 && replicationState(desired!.replicas[index]!, { apart })
-      return replication ? { ...replica, replication: { ...replication, ...quorum } } : replica
-    })
-    const snapshots = storage.snapshots.filter(
-      ({ phase }, index) =>
-        !pools.isSlow || phase === 'Absent' || desired!.snapshots[index]!.provisioned,
+    return convergedReport(
+      pipeline.state,
+      node,
+      { items: [], ...desired! },
+      {
+        guests,
+        finishesTasks: true,
+        pool: () => ({ reflink: pools.reflink }),
+        replication: () => (apart.size > 0 ? { apart, ...quorum } : {}),
+        isTaking: ({ intent, provisioned }) => pools.isSlow && intent === 'Present' && !provisioned,
+        item({ kind, uid }) {
+          if (kind === 'backupJob') return jobs.find((job) => job.uid === uid)
+
+          const status = statuses.get(kind)
+          return status && { status }
+        },
+      },
     )
-    const others = items
-      .filter(({ kind }) => kind !== 'backupJob')
-      .map((item) => ({ ...item, status: statuses.get(item.kind) ?? item.status }))
-    return {
-      ...storage,
-      pools: storage.pools.map((pool) => ({ ...pool, reflink: pools.reflink })),
-      snapshots,
-      replicas,
-      items: [...others, ...jobs],
-    }
   }
 
   return {
@@ -232,32 +233,12 @@ function validate(desired: DesiredState): void {
   const { refusals, unreached } = readDesiredNetworking(desired.items ?? [], desired.node)
   const [problem] = [...refusals.values(), ...unreached.values()]
   if (problem) throw new Error(problem)
-}
 
-function carryOut(item: DesiredItem, guests: Set<string>): ObservedItem {
-  const { intent, kind, spec, uid } = item
-  const phase = intent === 'Present' ? 'Ready' : 'Absent'
-  const observed: ObservedItem = { kind, uid, phase, message: '', status: {} }
-  if (kind === 'machine') {
-    const failover = specField(kind, spec, 'failover')
-    const acknowledgement = failover && { failoverRevision: failover.revision }
-    return { ...observed, status: { state: runVm(item, guests), ...acknowledgement } }
-  }
-  if (kind === 'bridge') readBridgeSpec(spec)
-  if (kind !== 'image') return observed
-  const written = decodeItem('image', 'spec', spec).volumes.map((volume) => volume.uid)
-  return { ...observed, status: { format: 'raw', sizeBytes: 2 ** 20, written } }
-}
+  for (const item of desired.items ?? []) {
+    if (item.kind === 'bridge') readBridgeSpec(item.spec)
+    if (item.kind === 'image') decodeItem('image', 'spec', item.spec)
 
-function runVm(item: DesiredItem, guests: Set<string>): string {
-  const desired = readDesiredVm(item)
-  if (desired.refusal !== undefined) throw new Error(desired.refusal)
-  const { order, spec } = desired
-  if (!spec?.isRunning && order?.role !== 'Arrives') {
-    guests.delete(item.uid)
-    return 'Stopped'
+    const refusal = item.kind === 'machine' && readDesiredVm(item).refusal
+    if (refusal) throw new Error(refusal)
   }
-  if (order?.role === 'Waits' && !guests.has(item.uid)) return 'Starting'
-  guests.add(item.uid)
-  return order?.role === 'Leaves' ? 'Migrating' : 'Running'
 }

@@ -1,7 +1,6 @@
 /** A whole coordinator in one process, with its API, controllers and dispatch, on a fake clock. */
 
 import { randomUUID } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messagesOf } from '@keelson/shared/contract'
@@ -15,16 +14,13 @@ import { servedMethods } from '../../coordinator/src/api/fixture.ts'
 import { type Term, withIdempotencyKeys } from '../../coordinator/src/api/index.ts'
 import type { ApiOptions } from '../../coordinator/src/api/serve.ts'
 import { runQueryInline } from '../../coordinator/src/server/placement-worker/index.ts'
-import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/server/terms.ts'
 import type { StateView } from '../../coordinator/src/state/index.ts'
 import { createMemoryDisk, openMemoryStore, readAll } from '../../coordinator/src/store/index.ts'
 import { openUploads } from '../../coordinator/src/store/uploads/index.ts'
 import { createStamps, populate } from '../../coordinator/src/testing/index.ts'
+import { startInProcess, type Terms } from '../programs/in-process.ts'
 import { createTestAgent, type TestAgent } from './agent.ts'
 import { createBackupStore } from './backup-store.ts'
-
-/** Handlers parse the CA's certificate, but nothing here signs with it. */
-const CA_PEM = readFileSync(new URL('../e2e/foreign-ca.pem', import.meta.url), 'utf8')
 
 /** The texts of a store by key. */
 export type Records = Map<string, string>
@@ -93,15 +89,10 @@ export async function startCluster({
     const store = openMemoryStore(disk)
     for (const [key, value] of records)
       await store.commit({ guards: [], operations: [{ type: 'put', key, value }] })
-    return startTerms({
-      clock,
-      rng,
-      log,
-      checked,
-      limits: { ...DEFAULT_LIMITS, keepEvents: 200, keepOperations: 20 },
-      openStore: async () => ({ store }),
-      createAuthority: async () => ({ certificatePem: CA_PEM, privateKeyPem: 'key' }),
-    })
+    await store.close()
+
+    const limits = { keepEvents: 200, keepOperations: 20 }
+    return startInProcess({ clock, rng, log, disk, limits, checksInvariants: checked })
   }
   let terms = await start(new Map())
   const { state, submit } = terms.current().pipeline

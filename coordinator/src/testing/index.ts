@@ -2,6 +2,7 @@
  * Test helpers for the coordinator: a small in-memory cluster, golden scripts and simulated agent
  * reports.
  */
+export * from './agent-model.ts'
 export { pendingAssignments } from './assignments.ts'
 export { convergedEngineReport } from './engine.ts'
 export { fingerprint } from './fingerprint.ts'

@@ -33,6 +33,8 @@ export interface ReplicationFaults {
   readonly marked?: readonly [node: string, bytes: number] | undefined
   readonly connection?: string
   readonly quorum?: boolean
+  /** Why I/O is suspended. */
+  readonly suspended?: readonly string[]
 }
 
 /**
@@ -54,7 +56,7 @@ export function replicationState(
   return {
     role: flaws.role ?? (replication.primary ? 'Primary' : 'Secondary'),
     disk: flaws.disk ?? (syncing ? 'Inconsistent' : disk),
-    suspended: [],
+    suspended: flaws.suspended ?? [],
     ...(flaws.quorum !== undefined && { quorum: flaws.quorum }),
     peers: replication.peers.map((peer): PeerState => {
       const { node } = peer

@@ -1,20 +1,13 @@
-/** Builds agent reports for tests without an agent. */
+/** Builds the parts of an agent's messages, with defaults for what a test leaves out. */
 
 import type {
-  DesiredItem,
-  DesiredState,
   Hello,
-  ItemPhase,
   ObservedPool,
   ObservedReplica,
   ObservedSnapshot,
   ObservedState,
   ReplicationState,
 } from '@keelson/shared/model'
-import { validFields } from '@keelson/shared/node-items'
-import { deriveDesiredState } from '../nodes/dispatch/index.ts'
-import type { StateView } from '../state/index.ts'
-import { replicationState } from './replicated.ts'
 
 /** The first message of a node. */
 export function helloOf(node: string, changes: Partial<Hello> = {}): Hello {
@@ -73,85 +66,4 @@ export function observedSnapshot(
 /** The part of an item that only replicated devices have. */
 export function replicationItem(replication: ReplicationState | undefined) {
   return replication ? { replication } : {}
-}
-
-/** Size of a pool that nothing was reported of before. */
-const NEW_POOL_BYTES = 8 * 2 ** 30
-
-/** How long a node that reacts immediately suspends writes. */
-const HELD_MS = 40
-
-/**
- * The report of a node that has reached its desired state: wanted items are Ready, and the rest are
- * gone.
- */
-export function convergedReport(
-  state: StateView,
-  node: string,
-  desired = deriveDesiredState(state, node),
-): ObservedState {
-  const phase = (item: { readonly intent: 'Present' | 'Absent' }): ItemPhase =>
-    item.intent === 'Present' ? 'Ready' : 'Absent'
-  return reportOf({
-    appliedGeneration: desired.generation,
-    full: true,
-    pools: desired.pools.map((pool) => {
-      const status = state.pools.get(`${node}/${pool.name}`)?.status
-      const totalBytes = status?.totalBytes || NEW_POOL_BYTES
-      const freeBytes = status?.freeBytes || NEW_POOL_BYTES
-      return observedPool(pool.uid, { phase: phase(pool), totalBytes, freeBytes })
-    }),
-    replicas: desired.replicas.map((replica) =>
-      observedReplica(replica.volumeUid, {
-        phase: phase(replica),
-        ...(replica.intent === 'Present' &&
-          replica.role === 'Diskful' && {
-            sizeBytes: replica.sizeBytes,
-            devicePath: `/dev/keelson/${replica.volume}`,
-            kernelDevice: '/dev/loop0',
-          }),
-        ...(replica.intent === 'Present' && replicationItem(replicationState(replica))),
-        ...receivedBy(desired, replica.volumeUid),
-        ...(replica.replication?.verifyToken && {
-          verifiedToken: replica.replication.verifyToken,
-        }),
-      }),
-    ),
-    snapshots: desired.snapshots.map((snapshot) =>
-      observedSnapshot(snapshot.uid, {
-        phase: phase(snapshot),
-        ...(snapshot.intent === 'Present' && { method: 'Reflink' as const }),
-      }),
-    ),
-    ...(desired.items && {
-      items: desired.items.map((item) => ({
-        kind: item.kind,
-        uid: item.uid,
-        phase: phase(item),
-        message: '',
-        status: item.kind === 'machine' ? fareOfVm(item) : {},
-      })),
-    }),
-    ...(desired.holds && {
-      holds: desired.holds.map((hold) => ({
-        uid: hold.uid,
-        phase: phase(hold),
-        message: '',
-        heldMs: hold.intent === 'Present' ? 0 : HELD_MS,
-        confirmed: true,
-      })),
-    }),
-  })
-}
-
-function receivedBy({ node, transfers }: DesiredState, uid: string) {
-  const transfer = transfers?.find((one) => one.volumeUid === uid && one.target.node === node)
-  // Like the agent: the target stays Pending until the move has switched over.
-  return transfer && { receivedTransfer: transfer.id, phase: 'Pending' as const }
-}
-
-function fareOfVm({ intent, spec }: DesiredItem): object {
-  const { isRunning, move } = validFields('machine', 'spec', spec)
-  const isOn = intent === 'Present' && (isRunning || move?.role === 'Arrives')
-  return { state: isOn ? 'Running' : 'Stopped' }
 }

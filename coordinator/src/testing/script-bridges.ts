@@ -10,7 +10,8 @@
 import type { ObservedItem } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
-import { convergedReport, reportOf } from './report.ts'
+import { convergedReport } from './agent-model.ts'
+import { reportOf } from './report.ts'
 import { list, recordReport, submit, type Verb } from './script-tools.ts'
 
 /** See above. */

@@ -40,8 +40,8 @@ import {
 import { admitLoadBalancerSpec } from '../kinds/networks/load-balancer/resource.ts'
 import { routers } from '../kinds/networks/router/resource.ts'
 import { admitSecurityGroupSpec } from '../kinds/networks/security-group/resource.ts'
+import { convergedReport } from './agent-model.ts'
 import { pendingAssignments } from './assignments.ts'
-import { convergedReport } from './report.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'
 
 /** See above. */

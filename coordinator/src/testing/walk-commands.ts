@@ -18,8 +18,9 @@ import {
   underReplicatedVolumes,
 } from '../kinds/index.ts'
 import type { ReadonlyTable, StateView } from '../state/index.ts'
+import { convergedReport } from './agent-model.ts'
 import { drbdOf } from './replicated.ts'
-import { convergedReport, helloOf, observedPool } from './report.ts'
+import { helloOf, observedPool } from './report.ts'
 import { CLASSES, NODES, VOLUMES, type WalkAction } from './walk.ts'
 import { replicationCommand } from './walk-replication.ts'
 import { vmCommand } from './walk-vms.ts'

@@ -14,11 +14,11 @@ import {
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import { createConnectionStateMachine } from '@keelson/agent/connection/session'
 import { simulateHardware } from '@keelson/agent/sim'
-import { helloOf, observedPool, observedReplica, reportOf } from '@keelson/coordinator/testing'
+import { helloOf, modelReport } from '@keelson/coordinator/testing'
 import { AgentServiceService } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
 import { CODES } from '@keelson/shared/errors'
-import type { AgentMessage, DesiredState } from '@keelson/shared/model'
+import type { AgentMessage } from '@keelson/shared/model'
 import { createSigningRequest, type KeyPairPem, loadAuthority, nodeUri } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { hostName, modelOf, POOL_SIZE } from './state.ts'
@@ -166,7 +166,7 @@ async function createHost(index: number) {
     } else if (message.type === 'desired') {
       // Whole documents only: the hello asks for no others.
       ledgerGeneration = message.desired.generation
-      send({ type: 'observed', observed: reportOn(message.desired) })
+      send({ type: 'observed', observed: modelReport(message.desired, { pool: () => POOL_SIZE }) })
     }
   }
   return {
@@ -199,20 +199,4 @@ function connectTo(port: number, secureContext: SecureContext): ClientHttp2Sessi
   // Reading the server's name is a tenth of a host's work here, and none of the server's.
   const createConnection = () => Object.assign(socket, { getPeerCertificate: () => ({}) })
   return connect(`https://127.0.0.1:${port}`, { createConnection }).on('error', () => undefined)
-}
-
-/** Everything is as it was told, and as it was reported before. */
-function reportOn({ generation, pools, replicas }: DesiredState) {
-  return reportOf({
-    appliedGeneration: generation,
-    full: true,
-    pools: pools.map(({ uid }) => observedPool(uid, POOL_SIZE)),
-    replicas: replicas.map(({ sizeBytes, volume, volumeUid }) =>
-      observedReplica(volumeUid, {
-        sizeBytes,
-        devicePath: `/dev/keelson/${volume}`,
-        kernelDevice: '/dev/loop0',
-      }),
-    ),
-  })
 }
