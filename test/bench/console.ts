@@ -16,17 +16,10 @@ import {
 } from '@keelson/shared/api'
 import { createAuthority, createUserToken } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { freePort } from '@keelson/shared/testing'
 import type { Browser, Page } from 'playwright-core'
 import { answered, newVisitor, startBrowser } from '../console/browser.ts'
-import {
-  connect,
-  type PlainClient,
-  type Program,
-  start,
-  temporaryDirectory,
-  until,
-} from '../programs/index.ts'
+import { createCluster } from '../programs/cluster.ts'
+import { connect, type PlainClient, type Program, until } from '../programs/index.ts'
 import type { Note } from './figures.ts'
 import { largeCluster } from './scale/state.ts'
 
@@ -109,7 +102,7 @@ export async function benchConsole(note: Note): Promise<void> {
 }
 
 interface Cluster extends AsyncDisposable {
-  readonly port: number
+  readonly server: string
   readonly token: string
   readonly client: PlainClient
   readonly coordinator: Program
@@ -117,7 +110,7 @@ interface Cluster extends AsyncDisposable {
 
 /** A coordinator that finds a large cluster in its store. */
 async function startLargeCluster(hosts: number, volumesPerHost: number): Promise<Cluster> {
-  const directory = await temporaryDirectory()
+  const cluster = await createCluster({ checksInvariants: false })
   const authority = await createAuthority({ clock: systemClock, rng: systemRng, name: 'bench' })
   const { id, secretHash, text } = createUserToken(systemRng)
   const founders = {
@@ -125,8 +118,8 @@ async function startLargeCluster(hosts: number, volumesPerHost: number): Promise
     clusterId: systemRng.uuid(),
     token: { id, secretSha256: secretHash },
   }
-  const path = join(directory.path, 'store')
-  await mkdir(path, { mode: 0o700 })
+  const path = join(cluster.dataOf(0), 'store')
+  await mkdir(path, { mode: 0o700, recursive: true })
   const store = await openLmdbStore({ directory: path, create: true })
   const operations: { type: 'put'; key: string; value: string }[] = []
   const flush = () => store.commit({ guards: [], operations: operations.splice(0) })
@@ -134,37 +127,29 @@ async function startLargeCluster(hosts: number, volumesPerHost: number): Promise
     if (operations.push({ type: 'put', key, value }) === BATCH) await flush()
   await flush()
   await store.close()
-  const port = await freePort()
-  const coordinator = start('keelson-coordinator', [
-    'run',
-    '--data',
-    directory.path,
-    '--listen',
-    `127.0.0.1:${port}`,
-    '--log-level',
-    'warn',
-  ])
-  const client = connect(`127.0.0.1:${port}`, authority.certificatePem, text)
+
+  const server = cluster.servers[0]!
+  const coordinator = cluster.startCoordinator()
+  const client = connect(server, authority.certificatePem, text)
   const status = () =>
     client.call(ClusterServiceService.getClusterStatus, {}).catch(() => undefined)
   await until('the coordinator', status, 300_000)
   return {
     client,
     coordinator,
-    port,
+    server,
     token: text,
     async [Symbol.asyncDispose]() {
       client.close()
-      await coordinator.stop()
-      await directory[Symbol.asyncDispose]()
+      await cluster[Symbol.asyncDispose]()
     },
   }
 }
 
-async function enter(browser: Browser, { port, token }: Cluster): Promise<Page> {
+async function enter(browser: Browser, { server, token }: Cluster): Promise<Page> {
   const visitor = await newVisitor(browser, { viewport: { width: 1440, height: 900 } })
   const page = await visitor.newPage()
-  await page.goto(`https://127.0.0.1:${port}/`)
+  await page.goto(`https://${server}/`)
   await page.getByLabel('Or a token').fill(token)
   await page.getByRole('button', { name: 'Sign in' }).click()
   await page.getByRole('navigation', { name: 'Pages' }).waitFor()

@@ -1,17 +1,13 @@
-/** Three members of etcd, three coordinators and a few simulated nodes, each its own process. */
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { createEtcdClient, findLeader } from '@keelson/coordinator/store'
 import {
-  ClusterServiceService,
   ListStoragePoolsRequest,
-  NodeServiceService,
   StoragePoolPhase,
   StoragePoolServiceService,
 } from '@keelson/shared/api'
 import { type Channel, callUnary, createChannel } from '@keelson/shared/grpc'
 import { freePort } from '@keelson/shared/testing'
+import { type Cluster, createCluster } from '../programs/cluster.ts'
 import { access, type Program, start, until } from '../programs/index.ts'
 import { mountDisk } from './disk.ts'
 import { type Cut, type Link, openLink } from './link.ts'
@@ -107,25 +103,22 @@ export async function startChaosCluster(
   const links: Link[][] = []
   for (const index of COUNT)
     links[index] = await Promise.all(COUNT.map((member) => openLink(clientPort(member))))
-  const context = join(directory, 'config.yaml')
-  const startCoordinator = (index: number) => {
-    const store = links[index]!.map(({ port }) => `127.0.0.1:${port}`).join(',')
-    return start('/usr/bin/env', [
-      ...(clocks[index]?.environment ?? []),
-      fileURLToPath(new URL('../../keelson-coordinator', import.meta.url)),
-      'run',
-      '--data',
-      join(directory, `coordinator-${index}`),
-      '--store',
-      `etcd://${store}`,
-      '--listen',
-      `127.0.0.1:${serverPort(index)}`,
-      '--log-level',
-      'warn',
-      ...(spread ? ['--spread-from', '0'] : []),
-      ...(index === 0 ? ['--cli-context', context] : []),
-    ])
+
+  const endpoints = COUNT.map((index) => `127.0.0.1:${clientPort(index)}`)
+  const cluster = await createCluster({
+    directory,
+    coordinators: COUNT.map((index) => `127.0.0.1:${serverPort(index)}`),
+    etcd: endpoints,
+    flags: spread ? ['--spread-from=0'] : [],
+    environment: (index) => clocks[index]?.environment ?? {},
+    checksInvariants: false,
+  })
+  const startCoordinator = (index: number): Program => {
+    // Each reaches etcd through links of its own, which can be cut.
+    const store = links[index]!.map(({ port }) => `127.0.0.1:${port}`).join()
+    return cluster.startCoordinator(index, `--store=etcd://${store}`)
   }
+
   const victim = (name: string, begin: () => Program): Victim => {
     let program = begin()
     const slot = programs.push(program) - 1
@@ -171,19 +164,17 @@ export async function startChaosCluster(
       ...(clock && { setClock: clock.set }),
     })
     // The first one leads first, and writes the context.
-    if (index === 0) await access(context)
+    if (index === 0) await cluster.untilServing()
   }
-  const { authority, token } = await access(context)
-  const servers = COUNT.map((index) => `127.0.0.1:${serverPort(index)}`)
+  const { authority, token } = await access(cluster.config)
   const channel = createChannel({
-    servers,
+    servers: cluster.servers,
     authorityPem: authority,
     token,
     connectTimeoutMs: 1_000,
   })
-  const endpoints = COUNT.map((index) => `127.0.0.1:${clientPort(index)}`)
   const etcd = await createEtcdClient({ endpoints })
-  const hosts = await startHosts(directory, servers, channel)
+  const hosts = await startHosts(cluster, channel)
   programs.push(hosts)
   return {
     channel,
@@ -214,35 +205,10 @@ export async function startChaosCluster(
   }
 }
 
-async function startHosts(
-  directory: string,
-  servers: readonly string[],
-  channel: Channel,
-): Promise<Program> {
-  const tokenFile = join(directory, 'token')
-  const request = { validForSeconds: 3600, uses: 0, node: '' }
-  const { token } = await callUnary(channel, ClusterServiceService.createJoinToken, request)
-  await writeFile(tokenFile, token, { mode: 0o600 })
-  const program = start('keelson-sim-agent', [
-    'run',
-    '--data',
-    join(directory, 'hosts'),
-    '--server',
-    servers.join(','),
-    '--join-token-file',
-    tokenFile,
-    '--count',
-    String(HOSTS),
-    '--ephemeral',
-    '--log-level',
-    'error',
-  ])
+async function startHosts(cluster: Cluster, channel: Channel): Promise<Program> {
+  const program = cluster.startSimulatedNodes(HOSTS, '--ephemeral', '--log-level=error')
   const page = ListStoragePoolsRequest.fromPartial({})
-  const names = await until('the hosts to join', async () => {
-    const { nodes } = await callUnary(channel, NodeServiceService.listNodes, page)
-    return nodes.length === HOSTS ? nodes.map(({ meta }) => meta!.name) : undefined
-  })
-  for (const node of names)
+  for (const node of await cluster.untilOnline(HOSTS))
     await callUnary(channel, StoragePoolServiceService.createStoragePool, {
       name: 'p',
       labels: {},

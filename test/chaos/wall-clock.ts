@@ -4,8 +4,8 @@ import { rename, writeFile } from 'node:fs/promises'
 
 /** The wall clock of a process; what it measures by the steady one stays right. */
 export interface WallClock {
-  /** Variables for the process, as `env` takes them. */
-  readonly environment: readonly string[]
+  /** Variables for the process. */
+  readonly environment: Readonly<Record<string, string>>
   /** Sets it this much ahead of the machine's, or behind. */
   set(aheadMs: number): Promise<void>
 }
@@ -20,13 +20,13 @@ export async function createWallClock(file: string): Promise<WallClock | undefin
     await rename(`${file}.new`, file)
   }
   await set(0)
-  const environment = [
-    `LD_PRELOAD=${library}`,
-    `FAKETIME_TIMESTAMP_FILE=${file}`,
-    'FAKETIME_NO_CACHE=1',
-    'FAKETIME_DONT_FAKE_MONOTONIC=1',
+  const environment = {
+    LD_PRELOAD: library,
+    FAKETIME_TIMESTAMP_FILE: file,
+    FAKETIME_NO_CACHE: '1',
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
     // File times name the coordinator's bundle; shifted ones would rebuild it at every start.
-    'NO_FAKE_STAT=1',
-  ]
+    NO_FAKE_STAT: '1',
+  }
   return { environment, set }
 }

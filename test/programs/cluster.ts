@@ -15,6 +15,8 @@ const POLL_INTERVAL_MS = 250
 /** Keeps a test's agent away from any libvirt that this machine runs. */
 export const NO_LIBVIRT = 'qemu+unix:///system?socket=/nonexistent'
 
+type Environment = Readonly<Record<string, string>>
+
 /** The default is one coordinator with the embedded store, on a free loopback port. */
 export interface ClusterOptions {
   /** The number of coordinators, or their addresses. Several need `etcd`. */
@@ -23,8 +25,8 @@ export interface ClusterOptions {
   readonly etcd?: readonly string[]
   /** For every coordinator. */
   readonly flags?: readonly string[]
-  /** For every coordinator. */
-  readonly environment?: Readonly<Record<string, string>>
+  /** For every coordinator, or for each by its index. */
+  readonly environment?: Environment | ((index: number) => Environment)
   /** Whether coordinators check the invariants after each transaction; the default is yes. */
   readonly checksInvariants?: boolean
   /** Holds all data, and is kept. The default is a temporary directory. */
@@ -89,11 +91,7 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Clust
   const config = path('config.yaml')
   const joinFlags = [`--server=${servers.join()}`, `--join-token-file=${path('token')}`]
 
-  function run(
-    name: string,
-    flags: string[],
-    environment?: ClusterOptions['environment'],
-  ): Program {
+  function run(name: string, flags: string[], environment?: Environment): Program {
     const program = start(join(programs, name), ['run', '--log-level=warn', ...flags], environment)
     // A graceful stop would wait for an etcd that the test has paused or killed.
     return cleanup.adopt(program, () => program.stop(options.etcd ? 'SIGKILL' : 'SIGTERM'))
@@ -112,7 +110,9 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Clust
       if (index === 0) own.push(`--cli-context=${config}`)
 
       const all = [...own, ...commonFlags(options, servers), ...flags]
-      return run('keelson-coordinator', all, options.environment)
+      const { environment } = options
+      const variables = typeof environment === 'function' ? environment(index) : environment
+      return run('keelson-coordinator', all, variables)
     },
 
     async untilServing() {

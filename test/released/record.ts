@@ -12,7 +12,8 @@ import { KVService } from '@keelson/shared/etcd-api'
 import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
 import { prefixRangeEnd, rangeRequest } from '../../coordinator/src/store/etcd/transactions.ts'
 import { createEtcdClient } from '../../coordinator/src/store/index.ts'
-import { access, start, temporaryDirectory } from '../programs/index.ts'
+import { createCluster } from '../programs/cluster.ts'
+import { access, temporaryDirectory } from '../programs/index.ts'
 import { askAll, CALLS } from './ask.ts'
 import { readFiles, writeHostFiles } from './host-files.ts'
 import { QUESTIONS } from './questions.ts'
@@ -48,7 +49,7 @@ async function record(checkout: string, out: string): Promise<void> {
   await writeHostFiles(checkout, host)
   // Its disk is a simulated one, and nobody else has such.
   await keep('host.json', json(await readFiles(host, '.bin')))
-  await keep('etcd.json', json(await inEtcd(checkout, data, temporary.path)))
+  await keep('etcd.json', json(await inEtcd(checkout, data)))
   // The sample has no metrics history, so the answers must not depend on it.
   await rm(join(data, 'readings'), { recursive: true, force: true })
   // Releases up to 0.3.0 have no server folder.
@@ -59,18 +60,18 @@ async function record(checkout: string, out: string): Promise<void> {
 }
 
 /** The keys and values that etcd has once the cluster was moved there and has been led. */
-async function inEtcd(checkout: string, from: string, directory: string) {
+async function inEtcd(checkout: string, from: string) {
   await using etcd = await startEtcd()
-  const data = join(directory, 'moved')
-  await cp(from, data, { recursive: true })
-  const program = join(checkout, 'keelson-coordinator')
-  const store = ['--data', data, '--store', `etcd://${etcd.endpoint}`]
-  execFileSync(program, ['migrate', ...store])
-  const context = join(directory, 'context')
-  const listen = ['--listen', '127.0.0.1:0', '--cli-context', context]
-  const coordinator = start(program, ['run', ...store, ...listen])
-  await access(context)
+  await using cluster = await createCluster({ programs: checkout, etcd: [etcd.endpoint] })
+  await cp(from, cluster.dataOf(0), { recursive: true })
+  const store = ['--data', cluster.dataOf(0), '--store', `etcd://${etcd.endpoint}`]
+  execFileSync(join(checkout, 'keelson-coordinator'), ['migrate', ...store])
+
+  // Without other servers, only a leader writes the context.
+  const coordinator = cluster.startCoordinator(0, '--servers=')
+  await access(cluster.config)
   await coordinator.stop()
+
   const client = await createEtcdClient({ endpoints: [etcd.endpoint] })
   const range = rangeRequest(client.prefix, { rangeEnd: prefixRangeEnd(client.prefix) })
   const { kvs } = await client.call(KVService.range, range)

@@ -1,8 +1,3 @@
-/**
- * Three coordinators on an etcd with 10,000 nodes, ten times as many volumes and VMs, and a
- * session from every node.
- */
-import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { createEtcdClient } from '@keelson/coordinator/store'
 import { ClusterServiceService } from '@keelson/shared/api'
@@ -14,10 +9,10 @@ import {
   loadAuthority,
 } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { freePort } from '@keelson/shared/testing'
 import { campaign } from '../../../coordinator/src/store/etcd/election.ts'
 import { openEtcdStore } from '../../../coordinator/src/store/etcd/etcd.ts'
 import { startEtcd } from '../../../coordinator/src/store/etcd/fixture.ts'
+import { createCluster } from '../../programs/cluster.ts'
 import {
   connect,
   type PlainClient,
@@ -62,26 +57,19 @@ async function measure(hosts: number, note: Note): Promise<void> {
   await measureReading(etcd.endpoint, note)
   const pauses = watchPauses(directory.path)
 
-  const ports = [await freePort(), await freePort(), await freePort()]
+  await using cluster = await createCluster({
+    coordinators: 3,
+    etcd: [etcd.endpoint],
+    environment: pauses.environment,
+    checksInvariants: false,
+  })
+  const ports = cluster.servers.map((server) => Number(server.split(':')[1]))
+  const clients = cluster.servers.map((server) => connect(server, authority.certificatePem, text))
   const coordinators: Program[] = []
-  const clients = ports.map((port) => connect(`127.0.0.1:${port}`, authority.certificatePem, text))
-  const serve = (index: number) => {
-    coordinators[index] = start(
-      'keelson-coordinator',
-      [
-        'run',
-        '--data',
-        join(directory.path, String(index)),
-        '--log-level',
-        'warn',
-        '--listen',
-        `127.0.0.1:${ports[index]}`,
-        '--store',
-        `etcd://${etcd.endpoint}`,
-      ],
-      pauses.environment,
-    )
+  const serve = (index: number): void => {
+    coordinators[index] = cluster.startCoordinator(index)
   }
+
   // Made first: hosts that are not back soon after a start are offline.
   const sessions = await makeSessions(hosts, { clusterId, authority, ports })
   try {
@@ -106,7 +94,6 @@ async function measure(hosts: number, note: Note): Promise<void> {
   } finally {
     sessions.stop()
     for (const client of clients) client.close()
-    await Promise.all(coordinators.map((coordinator) => coordinator.stop('SIGKILL')))
   }
 }
 

@@ -7,16 +7,16 @@ import { join } from 'node:path'
 import { createChannel } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock as clock, createKeyedQueue, systemRng as rng } from '@keelson/shared/runtime'
-import { freePort } from '@keelson/shared/testing'
 import { simulatedDrivers } from '../../../../agent/src/drivers/index.ts'
 import type { CreateDriver } from '../../../../agent/src/reconcile/index.ts'
 import { createSimulatedNode, type SimulatedNode } from '../../../../agent/src/sim/index.ts'
 import { createFakeReplicationNetwork } from '../../../../agent/src/storage/drbd/index.ts'
 import { KUBEVIRT_WATCHDOG_CAPABILITY } from '../../../../agent/src/vms/index.ts'
 import { type Cluster, openCluster } from '../../../../kubernetes/src/cluster/index.ts'
-import { execute, type Ran } from '../../../e2e/cluster.ts'
 import { askerOf } from '../../../machines/life.ts'
-import { access, start, until } from '../../../programs/index.ts'
+import { createCluster } from '../../../programs/cluster.ts'
+import type { Ran } from '../../../programs/execute.ts'
+import { access, until } from '../../../programs/index.ts'
 import { startPod } from '../../driver.ts'
 import type { TestNode, WorkerNode } from '../../node/index.ts'
 import { applyShippedRbac } from '../../shipped-rbac.ts'
@@ -52,14 +52,12 @@ export async function startKeelson(
   await using starting = new AsyncDisposableStack()
   const directory = join(first.root, 'var/lib/keelson')
   const config = join(directory, 'config.yaml')
-  const server = existsSync(config)
-    ? (await access(config)).server
-    : `127.0.0.1:${await freePort()}`
-  const flags = [`--data=${directory}/coordinator`, `--listen=${server}`, `--cli-context=${config}`]
-  const coordinator = start('keelson-coordinator', ['run', ...flags, '--check'])
-  starting.defer(() => coordinator.stop())
-  const { authority: authorityPem, token } = await access(config)
-  const cli: Keelson['cli'] = (...args) => execute('keelson', args, { KEELSON_CONFIG: config })
+  // A kept node's agents know the earlier address.
+  const coordinators = existsSync(config) ? [(await access(config)).server] : 1
+  const processes = starting.use(await createCluster({ directory, coordinators }))
+  processes.startCoordinator()
+  const { authority: authorityPem, server, token } = await access(config)
+  const cli = processes.keelson
   const ask = askerOf(cli)
 
   const channel = createChannel({ servers: [server], authorityPem, token })
