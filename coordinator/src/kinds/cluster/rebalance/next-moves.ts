@@ -11,11 +11,12 @@ import {
   RACK_LABEL,
   type Volume,
 } from '@keelson/shared/model'
-import { findConflict } from '../../../operations/index.ts'
+import { findConflict, type Wait } from '../../../operations/index.ts'
 import { fleetView } from '../../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../../storage/replica/busy.ts'
+import { hasAcknowledged, isReporting } from '../../storage/replica/epochs.ts'
 import { hasOnlySnapshotsOn } from '../../storage/replica/move-start.ts'
 import { isConfirmedOff, isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { bandwidthAt, remainingDebt } from './bandwidth.ts'
@@ -84,7 +85,28 @@ function whyUnderWay(state: StateView, move: Move): string | undefined {
   const volume = state.volumes.get(moveSubjectName(move))
   if (volume && move.after.length > 0 && isBeingReleased(state, volume, move.fromNode))
     return `waiting for ${move.fromNode} to release it`
-  return findConflict(state, move.subject, 'move-replica')?.description
+
+  const conflict = findConflict(state, move.subject, 'move-replica')
+  if (conflict) return conflict.description
+
+  const report = awaitedReport(state, move)
+  return report && `waiting for ${report.reason}`
+}
+
+/**
+ * After a change of writer or membership, a replica cannot be shown to be current until its node
+ * has reported again. A move that started before then would be refused, and so skipped for good.
+ */
+export function awaitedReport(state: StateView, move: Move): Wait | undefined {
+  if (move.kind !== 'Replica') return undefined
+
+  const name = moveSubjectName(move)
+  const replicas = state.volumes.get(name)?.status.replicas ?? []
+  // A failed replica may never acknowledge, and the move may be what replaces it.
+  const late = replicas.find(
+    (one) => one.phase === 'Ready' && isReporting(state, one) && !hasAcknowledged(one),
+  )
+  return late && { reason: `${late.node} to report on volume "${name}"`, node: late.node }
 }
 
 /** Whether a node still uses a volume whose VMs are now on other nodes. */

@@ -16,7 +16,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, RebalanceRecord, StateView } from '../../../state/index.ts'
 import { describeRemaining, drainTargetName, drainTargetOf, unreleasedVm } from './drain-target.ts'
-import { movesAhead } from './next-moves.ts'
+import { awaitedReport, movesAhead } from './next-moves.ts'
 import { countRunningMoves, putRebalance, summarizeRebalance } from './progress.ts'
 
 /** Ends the drain of "node/n1" or "pool/n1/fast", if one runs; what is under way may end. */
@@ -120,9 +120,11 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
   )
   const next = plan.moves.find((_, index) => moves[index]?.phase === 'Waiting')
   const ahead = next && children.length === 0 ? movesAhead(state, record, next) : []
+  const report = next && awaitedReport(state, next)
   return [
     ...children,
     ...ahead.flatMap(waitsOfChild),
+    ...(report ? [report] : []),
     { reason: 'its limits to allow the next move', expectedMs },
   ]
 }
