@@ -90,6 +90,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('guests', 0.9),
     long(lab('replicated', 0.9, ['storage', 'replication'], ZFS)),
     lab('drbd', 0.4, ['storage', 'replication']),
+    lab('lvm', 0.5, ['storage']),
     { ...lab('private-dns', 0.5, ['networks']), after: [] },
     tests('backups to S3', 0.8),
     long(tests('switches', 0.7)),

@@ -34,6 +34,12 @@
   versions: [openvswitch-switch, ovn-central]
   leavesOut: Kernel datapath
 
+- integration: Pools
+  suites: ["lab: lvm"]
+  real: LVM
+  versions: [lab/linux, lab/lvm2]
+  leavesOut: Crashes, full pools
+
 - integration: Replication
   suites: ["lab: drbd", "lab: replicated"]
   real: DRBD 8.4, ZFS

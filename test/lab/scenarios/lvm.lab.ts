@@ -1,6 +1,6 @@
 /**
  * LVM pools on a kernel with device mapper: the suite of all drivers, and what only they do.
- * Volumes that own their space have theirs in `lvm-thick.lab.ts`.
+ * Volumes that own their space have theirs in `lvm-thick.lab.ts`. CI runs a few short tests.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import {
@@ -16,7 +16,7 @@ import type { PoolConfig, StorageDriver } from '../../../agent/src/storage/pools
 import type { LvmHarness } from '../../../agent/src/storage/pools/lvm/testing.ts'
 import { type Lab, startLab } from '../index.ts'
 import { openHarnesses } from '../storage/remote.ts'
-import { describeInFull } from './in-full.ts'
+import { describeInFull, itInFull } from './in-full.ts'
 import { expectFilesInSnapshot } from './mounted.ts'
 
 let lab: Lab
@@ -59,21 +59,21 @@ describe('a volume group made of disks', () => {
     expect(await groups()).not.toContain(h.group)
     await driver.preparePool({ ...pool, wipe: true })
   })
-  it('keeps its disks, also an idle one that may be wiped', async () => {
+  itInFull('keeps its disks, also an idle one that may be wiped', async () => {
     await driver.preparePool(pool)
     const disks = h.disks.slice(1, 2)
     const other = { ...pool, uid: 'pool-b', path: 'other', disks, wipe: true }
     const refused = await expectError(driver.preparePool(other), { code: 'FAILED_PRECONDITION' })
     expect(refused.details).toContain(`volume group ${h.group} is a pool of Keelson`)
   })
-  it('is not taken for another that is there already', async () => {
+  itInFull('is not taken for another that is there already', async () => {
     await driver.preparePool(pool)
     const message = `volume group ${h.group} already exists`
     await h.run('vgchange', '--deltag', 'keelson.pool=pool-a', h.group)
     const other = { ...pool, uid: 'pool-b' }
     await expectError(driver.preparePool(other), { code: 'FAILED_PRECONDITION', message })
   })
-  it('is refused when two have its name', async () => {
+  itInFull('is refused when two have its name', async () => {
     await driver.preparePool(pool)
     const [ours = '', theirs = ''] = h.disks
     await h.run('vgreduce', h.group, theirs)
@@ -83,7 +83,7 @@ describe('a volume group made of disks', () => {
     await expectError(driver.listPool(pool), { code: 'FAILED_PRECONDITION', message })
     await h.run('vgremove', '--config', filter, h.group)
   })
-  it('works on without a disk, and says so', async () => {
+  itInFull('works on without a disk, and says so', async () => {
     await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, DATA)
     await h.write(volume, 0, TEXT)
@@ -117,7 +117,7 @@ describe('a volume that owns its space', () => {
     expect(await h.run('cmp', '-n', '16M', next.devicePath, '/dev/zero')).toBe('')
     expect(await h.names()).toEqual([`volume.${DATA.uid}`, `volume.${OTHER.uid}`])
   })
-  it('is copied as it was at one moment while it is written', async () => {
+  itInFull('is copied as it was at one moment while it is written', async () => {
     await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, { ...DATA, sizeBytes: 64 * MIB })
     await h.write(volume, 60 * MIB, TEXT)
@@ -134,7 +134,7 @@ describe('a volume that owns its space', () => {
     expect(await h.read(restored, 60 * MIB, TEXT.length)).toBe(TEXT)
     expect(await h.names()).toHaveLength(3)
   })
-  it('leaves nothing of a copy that was cancelled', async () => {
+  itInFull('leaves nothing of a copy that was cancelled', async () => {
     await driver.preparePool(pool)
     await driver.ensureVolume(pool, { ...DATA, sizeBytes: 64 * MIB })
     const copying = h.createCancelledDriver().createSnapshot(pool, SNAP)
@@ -161,7 +161,7 @@ describe('a volume below a replicated device', () => {
   })
 })
 
-describe('a thin pool', () => {
+describeInFull('a thin pool', () => {
   withPool('LVM_THIN', 'made')
 
   it('fails writes when it is full, warns before, and works again with more room', async () => {
@@ -182,7 +182,7 @@ describe('a thin pool', () => {
   })
 })
 
-describe('a pool that gets one more disk', () => {
+describeInFull('a pool that gets one more disk', () => {
   withPool('LVM_THIN', 'made')
 
   it('grows by it, metadata included, also after crashes, and gives it back', async () => {
@@ -213,7 +213,7 @@ describe('a pool that gets one more disk', () => {
   })
 })
 
-describe('many volumes at once', () => {
+describeInFull('many volumes at once', () => {
   withPool('LVM_THIN', 'made')
 
   it('take one command each, and few readings', async () => {
@@ -232,7 +232,11 @@ describe('many volumes at once', () => {
   })
 })
 
-describe.each(['LVM', 'LVM_THIN'] as const)('a crash after any step, with %s', (kind) => {
+for (const kind of ['LVM', 'LVM_THIN'] as const) {
+  describeInFull(`a crash after any step, with ${kind}`, () => testCrashes(kind))
+}
+
+function testCrashes(kind: 'LVM' | 'LVM_THIN'): void {
   withPool(kind, 'made')
 
   it('is made up for by the next call', async () => {
@@ -263,7 +267,7 @@ describe.each(['LVM', 'LVM_THIN'] as const)('a crash after any step, with %s', (
     expect(await groups()).not.toContain(h.group)
     expect(await h.areDisksFree()).toBe(true)
   })
-})
+}
 
 const OTHER_FROM_SNAP = { uid: OTHER.uid, name: OTHER.name, sourceSnapshotUid: SNAP.uid }
 
