@@ -87,7 +87,7 @@ gen: node_modules/.installed ## Generate shared/src/gen from proto/, then the re
 	rm -rf shared/src/gen && cd proto && buf generate && buf build --exclude-source-info -o ../shared/src/gen/descriptors.binpb
 	node test/docs/reference/main.ts
 
-reference: node_modules/.installed ## Generate the CLI, API, app, metric, alert and flag pages in docs/reference
+reference: node_modules/.installed ## Generate the pages of docs/reference that come from the source
 	node test/docs/reference/main.ts
 
 freeze: node_modules/.installed ## Record this version's API, stored data and responses as a release baseline

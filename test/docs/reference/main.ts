@@ -7,10 +7,12 @@ import { alertsPage } from './alerts.ts'
 import { apiPages } from './api.ts'
 import { appPages } from './apps.ts'
 import { cliPages } from './cli.ts'
+import { conflictsPage } from './conflicts.ts'
 import { daemonsPage } from './daemons.ts'
 import { metricsPage } from './metrics.ts'
 import { GENERATED_MARK, renderPage } from './page.ts'
 import { loadApi } from './proto.ts'
+import { settingsPage } from './settings.ts'
 
 const { check } = parseArgs({ options: { check: { type: 'boolean' } } }).values
 const api = loadApi()
@@ -21,6 +23,8 @@ const pages = [
   await metricsPage(api),
   alertsPage(),
   daemonsPage(),
+  settingsPage(),
+  conflictsPage(),
 ]
 const wanted = new Map(pages.map((page) => [`docs/reference/${page.path}`, renderPage(page)]))
 const existing = new Map(
