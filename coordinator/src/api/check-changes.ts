@@ -16,9 +16,10 @@ import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceMethods, UnaryHandler } from '@keelson/shared/grpc'
 import type { PlacementReport } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
-import { checkLength, refuseField } from '../kinds/index.ts'
+import { refuseField } from '../kinds/index.ts'
 import { createScratchPipeline } from '../store/commit/index.ts'
 import { requireReadAccess, rpcMethodName } from './authorization.ts'
+import { checkNestedRequest } from './request-limits.ts'
 import type { CurrentTerm } from './term.ts'
 
 /** Services with their handlers, behind the rules for tenants. */
@@ -29,7 +30,6 @@ interface Route {
   readonly handle: UnaryHandler<unknown, unknown>
 }
 
-const MAX_CALLS = 5_000
 /** Methods whose only effect is on the state. DeleteImage, for one, also removes a file. */
 const CHECKABLE = /^(Create|Update)|^(ProtectVolume|ResizeVolume|RestoreSnapshot)$/
 
@@ -54,7 +54,9 @@ export function checkChangesHandler(
       if (!route) refuseField(`calls[${index}].method`, 'must create or update a resource')
       const shortages = pipeline.shortages()
       try {
-        await route.handle(decode(route, call), { ...context, method: route.method.path })
+        const nested = { ...context, method: route.method.path }
+        checkNestedRequest(current, nested, call.request ?? {})
+        await route.handle(decode(route, call), nested)
       } catch (error) {
         if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
         refusals.push({ ...refusalOf(error), index, tentative: pipeline.shortages() > shortages })
@@ -66,7 +68,6 @@ export function checkChangesHandler(
 
   return async ({ calls }, context) => {
     requireReadAccess(context)
-    checkLength('calls', calls, MAX_CALLS)
     const { identity } = context
     const caller = identity.kind === 'user' ? (identity.tenant ?? '') : ''
     return queue.run(caller, () => check(calls, context))

@@ -11,6 +11,7 @@ import type { ObjectMeta } from '@keelson/shared/model'
 import { canonicalSpec, findResource, refuseField, requireFound } from '../kinds/index.ts'
 import { requireReadAccess } from './authorization.ts'
 import { presentMessage, resolveCaller, resolveSpec } from './names/index.ts'
+import { checkSpecLimits } from './request-limits.ts'
 import type { CurrentTerm } from './term.ts'
 
 interface Stored {
@@ -27,6 +28,7 @@ export function checkSpecHandler(
     const { pipeline, whole = pipeline.state } = current(context)
     const resource = findResource(kind)
     const stored = requireFound(pipeline.state.table(resource.kind).get(name), kind, name) as Stored
+    checkSpecLimits(resource, stored, spec)
     const type = `keelson.v1.${resource.message}`
     const problem = findFieldProblem(type, { spec })
     if (problem !== undefined) refuseField('spec', problem)

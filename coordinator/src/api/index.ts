@@ -21,5 +21,6 @@ export {
 } from './control-plane.ts'
 export * from './findings.ts'
 export type { Health } from './health.ts'
+export { createRequestScreen } from './request-limits.ts'
 export { serveApi } from './serve.ts'
 export type { CurrentTerm, Term } from './term.ts'

@@ -3,19 +3,15 @@
  * public. It uses the descriptors that buf built: `@grpc/reflection` rebuilds them and loses the
  * well-known types (see docs/explanation/design-decisions.md).
  */
-import { readFileSync } from 'node:fs'
-import { createFileRegistry, fromBinary, toBinary } from '@bufbuild/protobuf'
-import {
-  type FileDescriptorProto,
-  FileDescriptorProtoSchema,
-  FileDescriptorSetSchema,
-} from '@bufbuild/protobuf/wkt'
+import { toBinary } from '@bufbuild/protobuf'
+import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import {
   type ServerReflectionRequest,
   type ServerReflectionResponse,
   ServerReflectionService,
 } from '@keelson/shared/api'
 import { CODES } from '@keelson/shared/errors'
+import { descriptors } from '@keelson/shared/fields'
 import type { Server } from '@keelson/shared/grpc'
 
 type Answer = NonNullable<ServerReflectionResponse['messageResponse']>
@@ -37,11 +33,9 @@ export function serveReflection(server: Pick<Server, 'serve'>): void {
 }
 
 function createReflection(): (request: ServerReflectionRequest) => ServerReflectionResponse {
-  const location = import.meta.resolve('@keelson/shared/gen/descriptors.binpb')
-  const set = fromBinary(FileDescriptorSetSchema, readFileSync(new URL(location)))
-  const files = new Map(set.file.map((file) => [file.name, file]))
-  const registry = createFileRegistry(set)
-  const services = set.file.flatMap((file) =>
+  const registry = descriptors()
+  const files = new Map([...registry.files].map(({ proto }) => [proto.name, proto]))
+  const services = [...files.values()].flatMap((file) =>
     file.service.map((service) => ({ name: `${file.package}.${service.name}` })),
   )
 

@@ -5,22 +5,37 @@ import {
   type DescEnum,
   type DescField,
   type DescMessage,
+  type FileRegistry,
   fromBinary,
-  type Registry,
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 
-let registry: Registry | undefined
+let registry: FileRegistry | undefined
 
-/** The message of a name such as "keelson.v1.Volume". */
-export function typeOf(message: string): DescMessage {
+/** The descriptors of all proto files, loaded on first use. */
+export function descriptors(): FileRegistry {
   registry ??= createFileRegistry(
     fromBinary(
       FileDescriptorSetSchema,
       readFileSync(new URL('../gen/descriptors.binpb', import.meta.url)),
     ),
   )
-  const type = registry.getMessage(message)
+  return registry
+}
+
+/** The request of a method such as "/keelson.v1.VolumeService/GetVolume". */
+export function requestTypeOf(path: string): DescMessage {
+  const [, service = '', name] = path.split('/')
+  const method = descriptors()
+    .getService(service)
+    ?.methods.find((one) => one.name === name)
+  if (!method) throw new Error(`the contract has no method ${path}`)
+  return method.input
+}
+
+/** The message of a name such as "keelson.v1.Volume". */
+export function typeOf(message: string): DescMessage {
+  const type = descriptors().getMessage(message)
   if (!type) throw new Error(`the contract has no message ${message}`)
   return type
 }

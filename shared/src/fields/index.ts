@@ -3,6 +3,6 @@
  * lazily.
  */
 export { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-export { typeOf } from './contract.ts'
+export { descriptors, requestTypeOf, typeOf } from './contract.ts'
 export * from './fields.ts'
 export * from './path.ts'

@@ -79,6 +79,15 @@ export type SessionHandler<In, Out> = (
   context: CallContext,
 ) => Promise<void>
 
+/**
+ * Inspects a request's protobuf bytes or JSON text before it is decoded. If it objects, it returns
+ * a function that refuses the authenticated call by throwing, or lets it pass after all.
+ */
+export type RequestScreen = (
+  path: string,
+  encoded: Buffer | string,
+) => ((context: CallContext) => Promise<void>) | undefined
+
 /** Says who calls. Both raise UNAUTHENTICATED; a call without either proof is anonymous. */
 export interface Authenticator {
   /** The user behind a bearer token; the call's headers may say who has to know him. */

@@ -8,6 +8,7 @@ import type {
   CallRunner,
   ForwardingLink,
   IncomingCall,
+  RequestScreen,
   SessionHandler,
   StreamHandler,
   UnaryHandler,
@@ -31,6 +32,7 @@ export interface CallDispatchDeps {
   readonly calls: CallRunner
   readonly log: Pick<Logger, 'error'>
   readonly reports?: ReportCodec
+  readonly screen?: RequestScreen | undefined
   readonly coordinators?: (() => readonly string[]) | undefined
 }
 
@@ -63,8 +65,11 @@ export async function dispatchCall(
   if (session) return hold(taking, session, { call, end, lane, method })
   let request: unknown
   try {
+    const objection = taking.screen?.(method.path, bytes)
+    if (objection) await calls.answer((_, context) => objection(context), undefined, call)
     request = method.requestDeserialize(bytes)
-  } catch {
+  } catch (error) {
+    if (error instanceof KeelsonError) return end(error)
     return lane.end({ code: CODES.INTERNAL, details: UNREADABLE, trailers: {} })
   }
   if (stream)

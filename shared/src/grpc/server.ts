@@ -22,6 +22,7 @@ import {
   createCallRunner,
   type ForwardingLink,
   type HandlerOptions,
+  type RequestScreen,
   type SessionHandler,
   type StreamHandler,
   type UnaryHandler,
@@ -48,6 +49,8 @@ export interface ServerOptions
   /** The thread that holds the connections; this thread by default. */
   readonly port?: StartedPort | undefined
   readonly reports?: ReportCodec
+  /** Applies to every method without a client stream. */
+  readonly screen?: RequestScreen | undefined
   /** The addresses of all coordinators, for clients that ask for them. */
   readonly coordinators?: (() => readonly string[]) | undefined
   /** Sees each call of gRPC first: passes it on to another server, or has it taken `here`. */
@@ -57,7 +60,7 @@ export interface ServerOptions
 }
 
 /** What there is to call, for other protocols than gRPC. */
-export interface Served extends Pick<ServerOptions, 'reports'> {
+export interface Served extends Pick<ServerOptions, 'reports' | 'screen'> {
   /** By path: "/package.Service/Method". */
   readonly methods: ReadonlyMap<string, ServedMethod>
   readonly calls: CallRunner
@@ -100,11 +103,17 @@ export interface Server {
 
 /** Makes a server; nothing listens yet. */
 export function createServer(options: ServerOptions): Server {
-  const { certificateFor, certificates, divert, listen, log, reports } = options
+  const { certificateFor, certificates, divert, listen, log, reports, screen } = options
   const { keepalive = KEEPALIVE } = options
   const maxMessageBytes = options.maxMessageBytes ?? MESSAGE_LIMIT_BYTES
   const calls = createCallRunner(options)
-  const taking = { calls, coordinators: options.coordinators, log, ...(reports && { reports }) }
+  const taking = {
+    calls,
+    coordinators: options.coordinators,
+    log,
+    screen,
+    ...(reports && { reports }),
+  }
   const methods = new Map<string, ServedMethod>()
   const offered: PortMethod[] = []
   const web = options.web?.({ ...taking, limits: { keepalive, maxMessageBytes }, methods })

@@ -4,6 +4,7 @@
 import { readFile } from 'node:fs/promises'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import {
+  type CallContext,
   callEndedError,
   type ForwardOptions,
   type IncomingCall,
@@ -111,18 +112,21 @@ function cpuMsSince(before: NodeJS.CpuUsage): string {
 }
 
 async function call(
-  { calls, limits, reports }: Served,
+  { calls, limits, reports, screen }: Served,
   { method, stream, unary }: ServedMethod,
   request: WebRequest,
   reply: Reply,
   incoming: IncomingCall,
 ): Promise<void> {
-  const read = () => readMessage(request, method, limits.maxMessageBytes)
+  const read = (context: CallContext) =>
+    readMessage(request, method, limits.maxMessageBytes, (text) =>
+      screen?.(method.path, text)?.(context),
+    )
   // The message is read where the caller is known, and where what goes wrong is logged.
   if (unary) {
     incoming.onGone(() => reply.isOver() || reply.refuse(callEndedError(incoming)))
     const answer = async (_: undefined, context: Parameters<typeof unary>[1]) =>
-      writeMessage(method, (await unary(await read(), context)).answer)
+      writeMessage(method, (await unary(await read(context), context)).answer)
     const before = process.threadCpuUsage()
     const json = await calls.answer(answer, undefined, incoming)
     return reply.json(200, json, { 'server-timing': `cpu;dur=${cpuMsSince(before)}` })
@@ -131,7 +135,7 @@ async function call(
     const lines = createJsonLinesWriter(reply, { keepalive: limits.keepalive, reports })
     incoming.onGone(() => reply.isOver() || lines.end(callEndedError(incoming)))
     const answers = async function* (_: undefined, context: Parameters<typeof stream>[1]) {
-      const message = await read()
+      const message = await read(context)
       lines.start()
       for await (const response of stream(message, context)) yield writeMessage(method, response)
     }

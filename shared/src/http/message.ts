@@ -13,11 +13,16 @@ export async function readMessage(
   request: WebRequest,
   method: Method<unknown, unknown>,
   limitBytes: number,
+  screen: (text: string) => Promise<void> | undefined,
 ): Promise<object> {
   const body = await readBody(request, limitBytes)
   const { request: message } = messagesOf(method)
   if (body.length === 0) return message.fromJSON({})
-  const value = parse(body)
+
+  const text = decodeUtf8(body)
+  await screen(text)
+
+  const value = parse(text)
   const name = `keelson.v1.${method.path.slice(method.path.lastIndexOf('/') + 1)}Request`
   const problem = findFieldProblem(name, value)
   if (problem) throw new KeelsonError('INVALID_ARGUMENT', `in the body ${problem}`)
@@ -66,11 +71,18 @@ function tooLarge(limitBytes: number): HttpError {
   return new HttpError(413, 'RESOURCE_EXHAUSTED', `the body is larger than the limit of ${most}`)
 }
 
-function parse(body: Buffer): unknown {
+function decodeUtf8(body: Buffer): string {
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body))
+    return new TextDecoder('utf-8', { fatal: true }).decode(body)
+  } catch {
+    throw new KeelsonError('INVALID_ARGUMENT', 'the body is not JSON: it is not in UTF-8')
+  }
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text)
   } catch (cause) {
-    const why = cause instanceof SyntaxError ? cause.message : 'it is not in UTF-8'
-    throw new KeelsonError('INVALID_ARGUMENT', `the body is not JSON: ${why}`)
+    throw new KeelsonError('INVALID_ARGUMENT', `the body is not JSON: ${(cause as Error).message}`)
   }
 }

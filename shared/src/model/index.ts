@@ -1,6 +1,7 @@
 /** The domain model: resources, desired state, session messages and their helpers. */
 // Most types are generated from the API definitions; those that extend them are in this module.
 export type * from '../gen/model/index.ts'
+export * from '../gen/model/options.ts'
 export * from './certificates.ts'
 export type { JoinToken, UserToken } from './cluster.ts'
 export * from './console.ts'

@@ -10,6 +10,7 @@ import {
   ScalarType,
 } from '@bufbuild/protobuf'
 import { nestedTypes } from '@bufbuild/protobuf/reflect'
+import { optionsOf } from '@keelson/shared/proto-options'
 import { anchorOf, readText } from '../markdown.ts'
 import { code, type Page, table } from './page.ts'
 import type { Api } from './proto.ts'
@@ -29,7 +30,7 @@ export function apiPages(api: Api): Page[] {
     title: 'API reference',
     source: 'proto/keelson/v1',
     blocks: [
-      'Call the services of the package `keelson.v1` with a [gRPC client](../../how-to/automation/api-clients.md) or as [JSON over HTTP](../http-api.md). Each method lists the [roles](../../how-to/security/access-control.md) that can call it.',
+      'Call the services of the package `keelson.v1` with a [gRPC client](../../how-to/automation/api-clients.md) or as [JSON over HTTP](../http-api.md). Each method lists the [roles](../../how-to/security/access-control.md) that can call it, and each field its [request limits](../limits.md#request-limits).',
       table(
         ['Service', 'Description'],
         services.map((one) => [linkTo(one), api.commentOf(one)]),
@@ -86,8 +87,31 @@ function membersOf(api: Api, type: DescEnum | DescMessage): string {
     )
   return table(
     ['Field', 'Type', 'Description'],
-    type.fields.map((field) => [code(field.name), typeOf(field), api.commentOf(field)]),
+    type.fields.map((field) => [
+      code(field.name),
+      typeOf(field),
+      [api.commentOf(field), ...constraintsOf(api, field)].join(' '),
+    ]),
   )
+}
+
+function constraintsOf(api: Api, field: DescField): string[] {
+  const { immutable, maxItems, maxKeyLength, maxLength, references, weakReference } =
+    optionsOf(field)
+  const unit = field.scalar === ScalarType.BYTES ? 'bytes' : 'characters'
+  const limits = [
+    maxItems && `${maxItems.toLocaleString('en')} entries`,
+    maxKeyLength && `${maxKeyLength.toLocaleString('en')} characters per key`,
+    maxLength && `${maxLength.toLocaleString('en')} ${unit}${maxItems ? ' per value' : ''}`,
+  ].filter(Boolean)
+  const target = api.files.flatMap((file) => file.messages).find(({ name }) => name === references)
+
+  const sentences: string[] = []
+  if (target) sentences.push(`References ${linkTo(target)}.`)
+  if (weakReference) sentences.push('Removed when its target is deleted.')
+  if (immutable) sentences.push('Cannot be updated.')
+  if (limits.length > 0) sentences.push(`Request limit: ${limits.join(', ')}.`)
+  return sentences
 }
 
 function typeOf(field: DescField): string {

@@ -22,7 +22,7 @@ export function loadApi(): Api {
     { cwd: join(ROOT, 'proto'), maxBuffer: 2 ** 26 },
   )
   const files = [...createFileRegistry(fromBinary(FileDescriptorSetSchema, bytes)).files]
-    .filter(({ proto }) => proto.package === 'keelson.v1')
+    .filter(({ name, proto }) => proto.package === 'keelson.v1' && name !== 'keelson/v1/options')
     .sort((a, b) => (a.name < b.name ? -1 : 1))
   const commentOf = commentsOf(files)
   return { files, commentOf: (declaration) => escapeText(commentOf(declaration)) }

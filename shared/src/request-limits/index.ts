@@ -1,0 +1,5 @@
+/**
+ * Checks an encoded request against the limits in the proto files. It runs before decoding, because
+ * decoding a few megabytes of small values already blocks the coordinator for too long.
+ */
+export { measureRequest, type Oversize } from './measure.ts'
