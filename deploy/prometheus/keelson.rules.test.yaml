@@ -232,6 +232,27 @@ tests:
             exp_annotations:
               summary: "OneSwitch affects 2 resources; see cluster status."
               command: keelson cluster status
+  - name: planned work and consequences are silent, and outages are not
+    interval: 1m
+    input_series:
+      - { series: 'keelson_node_online{node="n1"}', values: "0x30" }
+      - { series: 'keelson_findings{reason="HostOffline",urgency="soon"}', values: "1x30" }
+      - { series: 'keelson_findings{reason="CoordinatorDown",urgency="soon"}', values: "1x30" }
+      - {
+          series: 'keelson_finding_cause_info{reason="CoordinatorDown",cause="HostOffline"}',
+          values: "1x30",
+        }
+      - { series: 'keelson_findings{reason="MachineNotReady",urgency="now"}', values: "2x30" }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: KeelsonNodeOffline, exp_alerts: [] }
+      - { eval_time: 20m, alertname: KeelsonNeedsPerson, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: KeelsonMachinesNotReady
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 2 VMs should be running, but are not ready.
+              command: keelson cluster status
   - name: backups
     interval: 1m
     input_series:

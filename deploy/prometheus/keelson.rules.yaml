@@ -64,7 +64,9 @@ groups:
           command: keelson cluster backup keelson.backup
       # Hosts.
       - alert: KeelsonNodeOffline
-        expr: max by (node) (keelson_node_online) == 0
+        expr: >-
+          max by (node) (keelson_node_online) == 0
+          unless on () keelson_findings{reason="HostOffline",urgency="soon"}
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -97,6 +99,7 @@ groups:
         expr: >-
           max by (rack) (keelson_node_online * on (node) group_left (rack) max by (node, rack)
           (keelson_node_info{rack!=""})) == 0
+          unless on () keelson_findings{reason="HostOffline",urgency="soon"}
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -140,7 +143,7 @@ groups:
           command: keelson node hardware {{ $labels.node }} --section nics
       # Data.
       - alert: KeelsonVolumesFailed
-        expr: sum(keelson_volumes{phase="Failed"}) > 0
+        expr: max(keelson_findings{reason="VolumeFailed",urgency="now"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -232,6 +235,13 @@ groups:
         annotations:
           summary: "{{ $value }} VMs have failed."
           command: keelson vm list --sort-by phase
+      - alert: KeelsonMachinesNotReady
+        expr: max(keelson_findings{reason="MachineNotReady",urgency="now"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} VMs should be running, but are not ready."
+          command: keelson cluster status
       - alert: KeelsonQuotaNearlyUsed
         expr: >-
           max by (tenant, resource) (keelson_tenant_used_in_tree) / (max by (tenant, resource)
@@ -245,7 +255,8 @@ groups:
       # What cluster status and the console list for a person, and no alert above is about.
       - alert: KeelsonNeedsPerson
         expr: >-
-          max by (reason) (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"}) > 0
+          max by (reason) (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|MachineNotReady|PoolNotReady|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"}) > 0
+          unless on (reason) keelson_finding_cause_info{cause!=""}
         for: 15m
         labels: { severity: warning }
         annotations:

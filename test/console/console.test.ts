@@ -2,7 +2,9 @@
  * The console as people use it: Chromium before `make demo`. Parts build on each other: troubles
  * are made, seen, and mended.
  */
+
 import { fileURLToPath } from 'node:url'
+import { type Finding, groupByCause } from '@keelson/shared/model'
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { answered, linkFor, navigate, newVisitor, startBrowser } from './browser.ts'
@@ -92,16 +94,20 @@ async function running(): Promise<{ readonly name: string; readonly node: string
 
 const part = (name: string) => page.locator('section', { has: page.getByRole('heading', { name }) })
 
-/** Reasons of all findings; raises unless command line, page and metrics agree on them. */
+/** Reasons of all root causes; raises unless command line, page and metrics agree on them. */
 async function reasonsEverywhere(): Promise<string[]> {
   const { status } = JSON.parse(await demo.keelson('cluster status -o json'))
-  const findings = status.findings as { reason: string; summary: string; count: number }[]
-  const shown = await part('Needs attention').locator('article .strong').allInnerTexts()
-  expect(shown).toEqual(findings.map(({ summary }) => summary))
+  const findings = status.findings as Finding[]
+  const shown = (selector: string) => part('Needs attention').locator(selector).allInnerTexts()
+  const causes = groupByCause(findings)
+  expect(await shown('article .strong')).toEqual(causes.map(({ cause }) => cause.summary))
+  expect(await shown('.consequence')).toEqual(
+    causes.flatMap(({ consequences }) => consequences.map(({ summary }) => summary)),
+  )
   const metrics = await (await fetch(`http://${demo.metrics}/metrics`)).text()
   for (const { count, reason } of findings)
     expect(metrics).toMatch(new RegExp(`^keelson_findings\\{.*"${reason}".*\\} ${count}$`, 'm'))
-  return findings.map(({ reason }) => reason)
+  return causes.map(({ cause }) => cause.reason)
 }
 
 describe('an operator asks', () => {

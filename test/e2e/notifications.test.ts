@@ -116,7 +116,7 @@ it('sends each receiver one message for a lost rack, and one when it is back', a
   ]
   const lost = await afterBurst('stop', ['2 HostOffline', '1 VolumeDegraded'])
   expect(lost.payload.data).toMatchObject({ opened: problems, resolved: [] })
-  expect(lost.mail).toMatch(/^Subject: .* 2 nodes are offline \(and 1 more\)/m)
+  expect(lost.mail).toMatch(/^Subject: .* 2 nodes are offline\r$/m)
   expect(lost.mail).toContain('node/sim-a-01, node/sim-a-02')
 
   const back = await afterBurst('start', [])

@@ -2,6 +2,7 @@
 import { simulateOverlapping } from './overlapping/simulate.ts'
 import { STORAGE_MIX } from './overlapping/storage-mix.ts'
 import { simulate, type Verdict } from './simulate.ts'
+import { STATUS_MIX } from './status/mix.ts'
 
 /** Each runs one seed, with faults for `faultMs`. */
 export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => Promise<Verdict>>> =
@@ -9,5 +10,7 @@ export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => P
     overlapping: simulateOverlapping,
     safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
     storage: (seed, faultMs) => simulateOverlapping(seed, faultMs, { mix: STORAGE_MIX }),
+    status: (seed, faultMs) =>
+      simulateOverlapping(seed, faultMs, { mix: STATUS_MIX, isSafetyOnly: true }),
     sequential: simulate,
   }

@@ -7,10 +7,13 @@ import type { Term } from './term.ts'
 
 /** The list that the cluster status, the metrics and notifications share. */
 export function collectFindings(
-  { controllers, dispatcher, pipeline }: Term,
+  { controllers, dispatcher, pipeline, whole }: Term,
   store: StoreStatus,
   times: { readonly now: number; readonly caExpiresAt: number },
 ): readonly Finding[] {
+  // Findings are for administrators, and a tenant's view lacks the nodes that they depend on.
+  if (whole) return []
+
   const { members, missing } = locateControlPlane(pipeline.state, store)
   return findingsOf(pipeline.state, {
     ...times,
@@ -19,5 +22,6 @@ export function collectFindings(
     separateClusters: store.separateClusters,
     syncFaults: dispatcher.faults(),
     controllers: controllers.status(),
+    divergenceTimes: controllers.divergenceTimes?.(),
   })
 }

@@ -32,6 +32,7 @@
  *   recovery        nodes, VMs         VMs and nodes (ends their holds after a restore)
  *   schedules       schedules, sources runs of schedules, their snapshots, backups and restores
  *   cluster-backups schedules, store   the cluster state to a backup target, and the result
+ *   convergence     all resources      nothing: times those that are not as requested
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -43,6 +44,11 @@ import { expireAttachments } from './attachments.ts'
 import { createAutoRebalanceController } from './auto-rebalance.ts'
 import { advanceBackups, concernsBackups } from './backups.ts'
 import { backUpCluster, type ClusterBackupDeps } from './cluster-backups.ts'
+import {
+  CONVERGENCE_PERIOD_MS,
+  type ConvergenceController,
+  createConvergenceController,
+} from './convergence.ts'
 import { reconcileDisks } from './disks.ts'
 import { advanceExports } from './exports.ts'
 import { createFailoverController, FAILOVER_PERIOD_MS } from './failover.ts'
@@ -89,6 +95,8 @@ export interface Controllers {
   status(): ControllerStatus[]
   /** Copies between replicas, in the order in which they go. */
   readonly resyncs: ResyncController['list']
+  /** Absent on a standby. */
+  readonly divergenceTimes?: ConvergenceController['times']
   stop(): Promise<void>
 }
 
@@ -191,6 +199,7 @@ export function startControllers(options: ControllerOptions): Controllers {
   )
   const backups = start('backups', 1_000, (parts) => () => advanceBackups(parts), REST)
   const wireguard = start('wireguard', 5_000, (parts) => () => advanceEncryption(parts), REST)
+  const convergence = createConvergenceController(pipeline.state, clock)
   const loops: ReconcileLoop[] = [
     start('node-liveness', LIVENESS_PERIOD_MS, createLivenessController),
     volumePhase,
@@ -228,6 +237,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('schedules', 1_000, (parts) => (signal) => advanceSchedules(parts, signal)),
     start('cluster-backups', 2_000, (parts) => (signal) => backUpCluster(parts, signal)),
     start('recovery', 2_000, (parts) => () => advanceRecovery(parts), REST),
+    start('convergence', CONVERGENCE_PERIOD_MS, () => convergence.pass, REST),
   ]
   const onNodes = createThrottle(clock, NODES_MS, () => {
     for (const loop of [carriers, standbys, hardware, volumePhase, healing, vmState]) loop.trigger()
@@ -247,6 +257,7 @@ export function startControllers(options: ControllerOptions): Controllers {
   })
   return {
     resyncs: keeper.list,
+    divergenceTimes: convergence.times,
     status: () =>
       loops.map((loop) => {
         const { name, passes, lastStartedAt, lastDurationMs, lastError } = loop.status()

@@ -1,5 +1,5 @@
 /** Controller that times how long each VM has been without quorum, and then fails it over. */
-import { failoverDelayMs, hasStaleQuorumCondition, vmsWithoutQuorum } from '../kinds/index.ts'
+import { failoverDelayMs, hasStaleDiskCondition, vmsWithoutQuorum } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import { isolate, tryInspectRecord } from './isolation.ts'
 import { failOver, refreshVms, type VmDeps } from './vms.ts'
@@ -29,7 +29,7 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
     changedVolumes.clear()
 
     const stale = [...users].filter((name) =>
-      tryInspectRecord(deps, `vm/${name}`, () => hasStaleQuorumCondition(state, name)),
+      tryInspectRecord(deps, `vm/${name}`, () => hasStaleDiskCondition(state, name)),
     )
     await refreshVms(deps, stale)
   }

@@ -8,6 +8,14 @@ import type { ReadonlyTable } from './table.ts'
 export function createSelection<T>(
   test: (record: T) => boolean,
 ): (table: ReadonlyTable<T>) => readonly T[] {
+  const entriesOf = createEntrySelection(test)
+  return (table) => entriesOf(table).map(([, record]) => record)
+}
+
+/** The same, with the ID of each record. */
+export function createEntrySelection<T>(
+  test: (record: T) => boolean,
+): (table: ReadonlyTable<T>) => readonly (readonly [id: string, record: T])[] {
   const chosenOf = createSummary<T, Map<string, T>>(
     () => new Map(),
     (chosen, id, record, sign) => {
@@ -15,7 +23,7 @@ export function createSelection<T>(
       else if (test(record)) chosen.set(id, record)
     },
   )
-  return (table) => [...chosenOf(table)].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one)
+  return (table) => [...chosenOf(table)].sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
 /** Makes a function that gives how many records there are with each key. */

@@ -19,7 +19,11 @@ const FAILOVER_MS = 50_000
 /** How long a check must keep passing. By then, every node has noticed the last change. */
 const STABLE_MS = 10_000
 
-const GENERAL_MIX: Mix = { drawVms: (rng) => pick(rng, [['web'], ['web', 'db']]), startActors }
+/** Every fault and every operation. */
+export const GENERAL_MIX: Mix = {
+  drawVms: (rng) => pick(rng, [['web'], ['web', 'db']]),
+  startActors,
+}
 
 let runs = 0
 

@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 describe('cluster status', () => {
-  it('shows counts and controllers', async () => {
+  it('shows problems first, and the control plane in the wide form', async () => {
     const status = ClusterStatus.fromPartial({
       clusterId: 'c1',
       version: '0.1.0',
@@ -42,19 +42,31 @@ describe('cluster status', () => {
       ],
     })
     cluster.services = { cluster: { getClusterStatus: async () => ({ status }) } }
-    const { stdout } = await cluster.run('cluster status', { clock })
+    expect((await cluster.run('cluster status', { clock })).stdout.split('\n')).toEqual([
+      'Needs attention:',
+      '  now   n1 is offline',
+      '        Coordinator c4 is down',
+      '        $ keelson node show n1',
+      'Cluster:       c1',
+      'Version:       0.1.0',
+      'Leader:        c2:7443',
+      'Coordinators:  3 of 3 running',
+      'Store:         lmdb, revision 42, 4KiB',
+      'Last backup:   none is known',
+      'Counts:',
+      '  nodes.online: 2',
+      '  volumes: 3',
+      '',
+    ])
+
+    const { stdout } = await cluster.run('cluster status -o wide', { clock })
     expect(stdout).toContain('Store:          lmdb, revision 42, 4KiB\n')
     expect(stdout).toContain('Last backup:    none is known\n')
-    expect(stdout).toContain('Counts:\n  nodes.online:  2\n  volumes:       3\n')
-    expect(stdout).toMatch(/\n {2}c1:7443 +standby +0.1.0 +2 +-\n/)
-    expect(stdout).toMatch(/\n {2}c2:7443 +leader +0.1.0 +- +-\n/)
-    expect(stdout).toMatch(/\n {2}c3:7443 +standby +0.1.0 +all +-\n/)
+    expect(stdout).toMatch(/\n {2}c1:7443 +standby +0.1.0 +0 +2 +-\n/)
+    expect(stdout).toMatch(/\n {2}c2:7443 +leader +0.1.0 +0 +- +-\n/)
+    expect(stdout).toMatch(/\n {2}c3:7443 +standby +0.1.0 +0 +all +-\n/)
     expect(stdout).toMatch(/\n {2}volume-phase +9 +- +0s +no\n/)
-    expect(stdout).toContain(
-      '  now   n1 is offline\n        Coordinator c4 is down\n        $ keelson node show n1\nCoordinators:',
-    )
-    expect(stdout).not.toContain('healing')
-    expect((await cluster.run('cluster status -o wide', { clock })).stdout).toContain('healing')
+    expect(stdout).toContain('healing')
   })
 })
 

@@ -1,22 +1,43 @@
 /** Prints findings as a list, because an effect can be too long for a table cell. */
 import { type Finding, Urgency } from '@keelson/shared/api'
+import { groupByCause } from '@keelson/shared/model'
 import type { Description } from '../../output/index.ts'
 
 const INDENT = '      '
+/** Further causes get one line each, so that the list fits on a screen. */
+const DETAILED_CAUSES = 3
 
-/** Prints each finding with its effect, the findings that it causes, and its command. */
-export function describeFindings(findings: readonly Finding[], to: Description): void {
-  for (const { causedBy, command, effect, reason, summary, urgency } of findings) {
-    if (causedBy !== undefined) continue
+/** Prints each root cause with its effect, its consequences and its command. */
+export function describeFindings(
+  findings: readonly Finding[],
+  to: Description,
+  wide = false,
+): void {
+  for (const [index, { cause, consequences }] of groupByCause(findings).entries()) {
+    const isUrgent = cause.urgency === Urgency.URGENCY_NOW
+    const headline = (isUrgent ? 'now' : 'soon').padEnd(INDENT.length) + cause.summary
+    const tone = isUrgent ? 'bad' : 'warning'
 
-    const isUrgent = urgency === Urgency.URGENCY_NOW
-    const when = isUrgent ? 'now' : 'soon'
-    to.line(when.padEnd(INDENT.length) + summary, isUrgent ? 'bad' : 'warning')
+    if (!wide && index >= DETAILED_CAUSES) {
+      to.line(`${headline}: ${cause.command}`, tone)
+      continue
+    }
 
-    const consequences = findings.filter((one) => one.causedBy === reason)
-    const details = [effect, ...consequences.map((one) => one.summary), command && `$ ${command}`]
+    to.line(headline, tone)
+    const details = [
+      cause.effect,
+      ...consequences.flatMap((one) => describeConsequence(one, wide)),
+      cause.command && `$ ${cause.command}`,
+    ]
     for (const detail of details) {
       if (detail !== '') to.line(INDENT + detail)
     }
   }
+}
+
+function describeConsequence({ command, effect, summary }: Finding, wide: boolean): string[] {
+  if (wide) return [summary, effect && `  ${effect}`, command && `  $ ${command}`]
+
+  // Most effects repeat the cause, but some name the way out, such as "node confirm-off".
+  return effect.includes('keelson ') ? [summary, `  ${effect}`] : [summary]
 }

@@ -14,6 +14,7 @@ import {
   type Description,
   describe,
   duration,
+  type Field,
   size,
   timeAndAge,
   timestamp,
@@ -28,6 +29,9 @@ import { describeTolerance } from './tolerance.ts'
 export const status = defineVerb({
   name: 'status',
   summary: 'show cluster health',
+  description:
+    'Lists the problems first, grouped by cause. -o wide adds the details of every problem, ' +
+    'the coordinators, the etcd members and the controllers.',
   examples: ['cluster status', 'cluster status -o wide', 'cluster status -o json'],
   async run({ session }) {
     const client = await session.client()
@@ -40,14 +44,71 @@ export const status = defineVerb({
       names: [`cluster/${cluster.clusterId}`],
       human({ paint, wide, nowMs }) {
         const description = describe(paint, wide)
-        describeStatus(cluster, description, nowMs)
-        const controllers = cluster.controllers.filter(({ lastError }) => wide || lastError !== '')
-        describeControllers(controllers, description, nowMs)
+        describeHealth(cluster, description, wide)
+        if (wide) describeDetails(cluster, description, nowMs)
+        else description.fields([...identity(cluster), ...overview(cluster, nowMs)])
+        description.section('Counts:', (inner) => describeCounts(cluster, inner))
         return description.text()
       },
     })
   },
 })
+
+/** A tenant's token gets neither findings nor details of the control plane. */
+function isForTenant({ storeEngine }: ClusterStatus): boolean {
+  return storeEngine === ''
+}
+
+function describeHealth(cluster: ClusterStatus, to: Description, wide: boolean): void {
+  const { failureTolerance, findings, leader } = cluster
+  to.section('Needs attention:', (inner) => describeFindings(findings, inner, wide))
+  if (leader === '') to.line('This is the last known state, and may be outdated.', 'warning')
+  else if (findings.length === 0 && !isForTenant(cluster)) to.line('No open problems.', 'good')
+
+  if (failureTolerance) {
+    to.section('Survives the loss of any one node:', (inner) =>
+      describeTolerance(failureTolerance, inner),
+    )
+  }
+}
+
+function identity({ clusterId, leader, version }: ClusterStatus): Field[] {
+  return [
+    ['Cluster', clusterId],
+    ['Version', version],
+    ['Leader', leader || 'none'],
+  ]
+}
+
+/** The control plane and the backups in a few lines. */
+function overview(cluster: ClusterStatus, nowMs: number): Field[] {
+  if (isForTenant(cluster)) return []
+
+  const { backups, coordinators, missingCoordinators, storeEngine, storeMembers } = cluster
+  const known = coordinators.length + missingCoordinators.length
+  const healthy = storeMembers.filter(({ problem }) => problem === '').length
+  const members =
+    storeMembers.length > 0 ? `, ${healthy} of ${storeMembers.length} members healthy` : ''
+
+  return [
+    ['Coordinators', known > 0 ? `${coordinators.length} of ${known} running` : ''],
+    [
+      'Store',
+      `${storeEngine}, revision ${cluster.revision}, ${size(cluster.storeSizeBytes)}${members}`,
+    ],
+    ['Last backup', timeAndAge(cluster.lastBackupAt, nowMs) || 'none is known'],
+    ['Without a backup', backups ? `${backups.missing} of ${backups.sources} VMs and volumes` : ''],
+    ['Last restore', backups ? timeAndAge(backups.lastRestoreAt, nowMs) || 'none' : ''],
+  ]
+}
+
+/** One line for each kind that has resources, with its phases. */
+function describeCounts({ counts }: ClusterStatus, to: Description): void {
+  const names = Object.keys(counts).filter((name) => counts[name]! > 0n)
+  for (const ofKind of Map.groupBy(names.sort(), (name) => name.split('.')[0]).values()) {
+    to.line(ofKind.map((name) => `${name}: ${count(counts[name]!)}`).join('  '))
+  }
+}
 
 /** How the coordinator and its store run. */
 function operating(cluster: ClusterStatus, nowMs: number): [label: string, value: string][] {
@@ -71,21 +132,9 @@ function describeBackups(backups: BackupSummary, to: Description, nowMs: number)
   ])
 }
 
-function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number): void {
-  to.fields([
-    ['Cluster', cluster.clusterId],
-    ['Version', cluster.version],
-    ['Leader', cluster.leader || 'none'],
-    // A tenant's token gets no further details.
-    ...(cluster.storeEngine === '' ? [] : operating(cluster, nowMs)),
-  ])
-  if (cluster.findings.length > 0)
-    to.section('Needs attention:', (inner) => describeFindings(cluster.findings, inner))
-  const { backups, failureTolerance } = cluster
-  if (failureTolerance)
-    to.section('Survives the loss of any one node:', (inner) =>
-      describeTolerance(failureTolerance, inner),
-    )
+function describeDetails(cluster: ClusterStatus, to: Description, nowMs: number): void {
+  to.fields([...identity(cluster), ...(isForTenant(cluster) ? [] : operating(cluster, nowMs))])
+  const { backups } = cluster
   if (backups)
     to.section('Backups of VMs and volumes:', (inner) => describeBackups(backups, inner, nowMs))
   const coordinators = coordinatorRows(cluster)
@@ -106,10 +155,7 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
   ]
   if (cluster.storeMembers.length > 0)
     to.section('Store members:', (inner) => inner.table(members, cluster.storeMembers))
-  const counts = Object.entries(cluster.counts).sort(([a], [b]) => (a < b ? -1 : 1))
-  to.section('Counts:', (inner) =>
-    inner.fields(counts.map(([name, value]) => [name, count(value)] as const)),
-  )
+  describeControllers(cluster.controllers, to, nowMs)
 }
 
 function describeControllers(

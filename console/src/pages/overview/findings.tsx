@@ -1,19 +1,20 @@
 /** The cluster status in one sentence, and the findings that need attention. */
 
-import type { Finding, GuaranteeCheck } from '@keelson/shared/model'
+import {
+  type Finding,
+  type GuaranteeCheck,
+  groupByCause,
+  type RootCause,
+} from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
 import { CopyCommand, Glyph, QueryView, Section, Subject } from '../../components/index.ts'
 import { useFailureImpact, useStatus } from '../../data/index.ts'
 import { countWithNoun, duration } from '../../format.ts'
 import { routeHref } from '../../route.ts'
-import { urgencyTone } from '../../status-labels.ts'
+import { SUBJECT_PAGES, urgencyTone } from '../../status-labels.ts'
+import { calmHeadline, headlineFindings } from './headline.ts'
 
 const SHOWN_FINDINGS = 6
-
-function availability(counts: Readonly<Record<string, number>>): string {
-  if (counts.volumes) return 'All volumes are available. '
-  return counts.nodes ? 'There are no volumes yet. ' : 'This cluster has no nodes yet. '
-}
 
 /** The cluster status in one sentence, with its reason. */
 export function StatusSummary() {
@@ -25,35 +26,15 @@ export function StatusSummary() {
       <CopyCommand command="keelson cluster status" />
       <QueryView of={status}>
         {({ counts, findings = [] }) => {
-          const gone = counts['volumes.failed'] ?? 0
-          const short = counts['volumes.degraded'] ?? 0
-          const offline = findings.find(({ reason }) => reason === 'HostOffline')
+          const shown = headlineFindings(findings)
           return (
             <h1 class="said">
-              {gone > 0 ? (
-                <>
-                  <a href={`${routeHref('volumes')}?q=is:unavailable`}>
-                    {countWithNoun(gone, 'volume')}
-                  </a>{' '}
-                  unavailable.{' '}
-                </>
-              ) : (
-                availability(counts)
-              )}
-              {short > 0 && (
-                <>
-                  <a href={`${routeHref('volumes')}?q=is:short`}>
-                    {countWithNoun(short, 'volume')}
-                  </a>{' '}
-                  {short === 1 ? 'lacks' : 'lack'} a replica or a tie-breaker.{' '}
-                </>
-              )}
-              {offline && (
-                <>
-                  <Subject of={offline.subjects[0] ?? ''}>{offline.summary}</Subject>
-                  {offline.since !== undefined && ` for ${duration(serverNow() - offline.since)}`}.
-                </>
-              )}
+              {shown.length === 0 && calmHeadline(counts)}
+              {shown.map((finding) => (
+                <span key={finding.reason}>
+                  <FindingLink of={finding} />.{' '}
+                </span>
+              ))}
             </h1>
           )
         }}
@@ -79,10 +60,10 @@ function oneOf(checks: readonly GuaranteeCheck[]): string {
   return new Intl.ListFormat('en', { type: 'disjunction' }).format(names)
 }
 
-/** The most urgent findings. */
+/** The most urgent findings, grouped by cause. */
 export function UrgentFindings() {
   const status = useStatus()
-  const findings = status.value?.findings ?? []
+  const findings = groupByCause(status.value?.findings ?? [])
   return (
     <Section title="Needs attention" note={status.value && findings.length}>
       <QueryView of={status}>
@@ -90,7 +71,9 @@ export function UrgentFindings() {
           findings.length === 0 ? (
             <p class="dim">Nothing needs attention.</p>
           ) : (
-            findings.slice(0, SHOWN_FINDINGS).map((one) => <Needed key={one.reason} of={one} />)
+            findings
+              .slice(0, SHOWN_FINDINGS)
+              .map((one) => <Needed key={one.cause.reason} of={one} />)
           )
         }
       </QueryView>
@@ -101,29 +84,42 @@ export function UrgentFindings() {
   )
 }
 
-function Needed({ of }: { readonly of: Finding }) {
-  const { command, count: times, effect, since, subjects, summary, urgency } = of
-  const [subject = ''] = subjects
+function Needed({ of: { cause, consequences } }: { readonly of: RootCause<Finding> }) {
+  const { command, effect, since, urgency } = cause
   return (
     <article class="finding">
-      <Glyph tone={urgencyTone(of)} label={urgency === 'Now' ? 'Urgent' : 'Soon'} />
-      {times === 1 ? (
-        <Subject of={subject} kind="strong">
-          {summary}
-        </Subject>
-      ) : (
-        <a class="strong" href={pageOfMany(subject)}>
-          {summary}
-        </a>
-      )}
+      <Glyph tone={urgencyTone(cause)} label={urgency === 'Now' ? 'Urgent' : 'Soon'} />
+      <FindingLink of={cause} kind="strong" />
       <span class="faint num">{since !== undefined && duration(serverNow() - since)}</span>
       <p class="effect">{effect}</p>
       <CopyCommand command={command} look="icon" />
+      {consequences.map((one) => (
+        <p class="effect" key={one.reason}>
+          <FindingLink of={one} kind="consequence" />
+          {one.count === 1 && one.effect !== '' && `: ${one.effect}`}
+        </p>
+      ))}
     </article>
   )
 }
 
-function pageOfMany(subject: string): string {
-  if (subject.startsWith('volume/')) return `${routeHref('volumes')}?q=is:short`
-  return `${routeHref('racks')}?by=state`
+function FindingLink({ kind = '', of }: { readonly of: Finding; readonly kind?: string }) {
+  const href = of.count > 1 ? pageOfMany(of) : undefined
+  return href ? (
+    <a class={kind} href={href}>
+      {of.summary}
+    </a>
+  ) : (
+    <Subject of={of.subjects[0] ?? ''} kind={kind}>
+      {of.summary}
+    </Subject>
+  )
+}
+
+function pageOfMany({ reason, subjects: [subject = ''] }: Finding): string | undefined {
+  if (reason === 'VolumeDegraded') return `${routeHref('volumes')}?q=is:short`
+
+  const page = SUBJECT_PAGES.get(subject.split('/')[0]!)
+  if (page === 'hosts') return `${routeHref('racks')}?by=state`
+  return page && routeHref(page)
 }

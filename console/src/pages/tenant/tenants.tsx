@@ -81,7 +81,7 @@ function Root() {
   const amounts = [CPU, MEMORY, STORAGE].map((resource) => resourceUsage(root, resource))
   return (
     <a class="chip" href={selectionHref('tenants', 'root')}>
-      Total, including resources without a tenant:{' '}
+      All tenants together:{' '}
       {amounts.map(({ shown, title, used = 0 }) => (
         <span key={title}>
           <b>{shown(used)}</b> {title === 'CPUs' ? title : title.toLowerCase()}

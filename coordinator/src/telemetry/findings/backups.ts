@@ -1,7 +1,4 @@
-/**
- * Reports damaged, overdue and missing backups of VMs and volumes, and failed backup targets and
- * schedules.
- */
+/** Reports overdue, missing and misdated backups, and retention that is on hold. */
 import { backupCoverage, type Coverage, countExpired, isMisdated } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'
@@ -15,64 +12,11 @@ export function backupFindings(state: StateView, now: number): readonly FindingG
   if (!hasTarget && state.table('schedule').size === 0) return []
   const coverage = backupCoverage(state, now)
   return [
-    damagedBackups(state),
-    failedTargets(state),
-    unwritableTargets(state),
-    failedSchedules(state),
     misdatedBackups(state, now),
     heldRetention(state),
     overdueBackups(coverage),
     missingBackups(hasTarget ? coverage : [], now),
   ]
-}
-
-function damagedBackups(state: StateView): FindingGroup {
-  return {
-    reason: 'BackupDamaged',
-    urgency: 'Now',
-    one: 'Backup {} is damaged',
-    many: '{} backups are damaged',
-    command: 'keelson backup show {}',
-    commandOfMany: 'keelson backup list --where status.damaged=true',
-    effect: () =>
-      'it cannot be restored, and can keep deletions from freeing space; create a new backup, then bring its data back or delete it',
-    cases: [...state.table('dataBackup').values()]
-      .filter(({ status }) => status.damaged && status.phase === 'Ready')
-      .map(({ meta }) => ({ subject: `backup/${meta.name}` })),
-  }
-}
-
-function failedTargets(state: StateView): FindingGroup {
-  return {
-    reason: 'BackupTargetFailed',
-    urgency: 'Soon',
-    one: 'Backup target {} has failed its check',
-    many: '{} backup targets have failed their check',
-    command: 'keelson backup-target scan {}',
-    commandOfMany: 'keelson backup-target list',
-    cases: [...state.table('dataBackupTarget').values()]
-      .filter(({ status }) => status.phase === 'Failed')
-      .map(({ meta, status }) => ({
-        subject: `backup-target/${meta.name}`,
-        message: status.message,
-      })),
-  }
-}
-
-function unwritableTargets(state: StateView): FindingGroup {
-  return {
-    reason: 'BackupTargetUnwritable',
-    urgency: 'Soon',
-    one: 'Backup target {} cannot be written',
-    many: '{} backup targets cannot be written',
-    command: 'keelson backup-target show {}',
-    commandOfMany: 'keelson backup-target list',
-    cases: [...state.table('dataBackupTarget').values()].flatMap(({ meta, status }) =>
-      status.phase === 'Ready' && status.writeError
-        ? { subject: `backup-target/${meta.name}`, message: status.writeError }
-        : [],
-    ),
-  }
 }
 
 function misdatedBackups(state: StateView, now: number): FindingGroup {
@@ -105,23 +49,6 @@ function heldRetention(state: StateView): FindingGroup {
     cases: [...state.table('schedule').values()]
       .filter((schedule) => schedule.heldBefore && countExpired(state, schedule).heldCount > 0)
       .map(({ meta }) => ({ subject: `schedule/${meta.name}` })),
-  }
-}
-
-function failedSchedules(state: StateView): FindingGroup {
-  return {
-    reason: 'ScheduleFailed',
-    urgency: 'Soon',
-    one: 'The last run of schedule {} failed',
-    many: 'The last runs of {} schedules failed',
-    command: 'keelson schedule show {}',
-    commandOfMany: 'keelson schedule list',
-    cases: [...state.table('schedule').values()].flatMap(({ meta, status: { lastRun } }) => {
-      const failure = lastRun?.failures[0]
-      if (!failure) return []
-      const message = `${failure.subject}: ${failure.message}`
-      return { subject: `schedule/${meta.name}`, message, since: lastRun.finishedAt }
-    }),
   }
 }
 

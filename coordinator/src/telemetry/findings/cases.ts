@@ -13,8 +13,8 @@ export interface FindingCase {
   readonly name?: string
   readonly since?: number | undefined
   readonly message?: string
-  /** The node whose being offline would explain it. */
-  readonly node?: string | undefined
+  /** The resources whose own problems would explain it, such as "node/n1". */
+  readonly causes?: readonly string[] | undefined
 }
 
 /** Cases by the reason of their finding, in ID order. */

@@ -3,7 +3,12 @@
  * a missing cluster backup.
  */
 
-import { describeRotationWait, pendingNodes, revokedNodes } from '../../kinds/index.ts'
+import {
+  type DivergenceTimes,
+  describeRotationWait,
+  pendingNodes,
+  revokedNodes,
+} from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
@@ -29,6 +34,8 @@ export interface ControlPlaneStatus {
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
   /** Records that cannot be exchanged with their nodes. */
   readonly syncFaults?: readonly FindingCase[]
+  /** Absent on a standby, and until a new leader has checked all resources. */
+  readonly divergenceTimes?: DivergenceTimes | undefined
 }
 
 const DAY_MS = 24 * 3_600_000
@@ -71,7 +78,7 @@ export function clusterFindings(
       effect: () => 'fewer standbys can take over if the leader fails',
       cases: missingCoordinators.map(({ address, node }) => ({
         subject: `coordinator/${address}`,
-        node,
+        causes: node ? [`node/${node}`] : [],
       })),
     },
     {
@@ -85,7 +92,7 @@ export function clusterFindings(
         .map(({ endpoint, node, problem }) => ({
           subject: `store/${endpoint}`,
           message: problem,
-          node,
+          causes: node ? [`node/${node}`] : [],
         })),
     },
     {

@@ -1,17 +1,10 @@
 /** Groups the resources that have the same problem into one finding. */
-import type { Urgency } from '@keelson/shared/model'
+import type { Problem } from '../../kinds/index.ts'
 import type { CasesByReason, FindingCase } from './cases.ts'
 
 /** A problem that several resources may have. */
-export interface FindingGroup {
-  readonly reason: string
-  readonly urgency: Urgency
-  /** "{} is offline" for one, "{} nodes are offline" for several. */
-  readonly one: string
-  readonly many: string
-  /** What helps: of one, "{}" is its name. */
+export interface FindingGroup extends Problem {
   readonly command: string
-  readonly commandOfMany?: string
   readonly cases: readonly FindingCase[]
   /** What follows; without it, the message of the first case. */
   readonly effect?: () => string

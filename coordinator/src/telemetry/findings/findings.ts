@@ -1,25 +1,24 @@
 /**
- * Computes the findings: problems that need an administrator. The CLI, metrics and alerts all show
- * this one list. Pure.
+ * Computes the findings: problems that need an administrator. The CLI, the console, metrics and
+ * notifications all show this one list. Pure.
  */
 
 import type { Finding } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { backupFindings } from './backups.ts'
+import { type ExplainedGroup, explainFindings } from './causes.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
-import type { FindingGroup } from './finding-group.ts'
+import { convergenceFindings } from './convergence.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { isolationFindings } from './isolation.ts'
 import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
-import { failingNotifications } from './notifications.ts'
 import { stalledOperationFindings } from './operations.ts'
 import { recoveryFindings } from './recovery.ts'
 import { poolFindings, storageFindings } from './storage.ts'
 import { syncFinding } from './sync.ts'
 import { tenantFindings } from './tenants.ts'
-import { vmFindings } from './vms.ts'
 
 const SHOWN = 10
 
@@ -32,7 +31,11 @@ export interface NodeFindingReason {
 /** The most urgent finding of each node that has one, including its pools. */
 export function worstFindingByNode(state: StateView): ReadonlyMap<string, NodeFindingReason> {
   const found = new Map<string, NodeFindingReason>()
-  const troubles = [...nodeFindings(state), ...poolFindings(state)]
+  // With no time elapsed, these are the problems that have no delay.
+  const diverged = convergenceFindings(state, new Map(), 0).filter(({ cases }) =>
+    /^(node|pool)\//.test(cases[0]!.subject),
+  )
+  const troubles = [...diverged, ...nodeFindings(state), ...poolFindings(state)]
   for (const { cases, reason } of inOrder(troubles))
     for (const { message = '', subject } of cases) {
       const [, node = ''] = subject.split('/')
@@ -43,11 +46,12 @@ export function worstFindingByNode(state: StateView): ReadonlyMap<string, NodeFi
 
 /** All of them, the most urgent first. */
 export function findingsOf(state: StateView, around: ControlPlaneStatus): readonly Finding[] {
+  const diverged = convergenceFindings(state, around.divergenceTimes, around.now)
   const troubles = [
-    clusterShutdown(state),
+    clusterShutdown(state, around.now),
+    ...diverged,
     ...nodeFindings(state),
     ...storageFindings(state),
-    ...vmFindings(state),
     ...stalledOperationFindings(state),
     ...networkFindings(state),
     ...clusterFindings(state, around),
@@ -56,26 +60,20 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...isolationFindings(state),
     ...recoveryFindings(state),
     overdueMaintenance(state, around.now),
-    failingNotifications(state),
     invalidRecords(state),
     syncFinding(around.syncFaults ?? []),
   ]
-  return inOrder(troubles.filter(({ cases }) => cases.length > 0)).map((group) => ({
-    ...findingOf(group),
-    ...(isOnOfflineNodes(state, group) && { causedBy: 'HostOffline' }),
-  }))
+
+  const open = troubles.filter(({ cases }) => cases.length > 0)
+  return inOrder(explainFindings(state, open, diverged, around.now)).map(findingOf)
 }
 
-function isOnOfflineNodes({ nodes }: StateView, { cases }: FindingGroup): boolean {
-  return cases.every(({ node }) => node && nodes.get(node)?.status.phase === 'Offline')
-}
-
-function inOrder(troubles: readonly FindingGroup[]): readonly FindingGroup[] {
-  const isNow = ({ urgency }: FindingGroup) => urgency === 'Now'
+function inOrder(troubles: readonly ExplainedGroup[]): readonly ExplainedGroup[] {
+  const isNow = ({ urgency }: ExplainedGroup) => urgency === 'Now'
   return [...troubles.filter(isNow), ...troubles.filter((trouble) => !isNow(trouble))]
 }
 
-function findingOf(trouble: FindingGroup): Finding {
+function findingOf(trouble: ExplainedGroup): Finding {
   const { cases, command, commandOfMany = command, effect, many, one, reason, urgency } = trouble
   const [first] = cases
   const name = first?.name ?? first?.subject.slice(first.subject.indexOf('/') + 1) ?? ''
@@ -89,6 +87,7 @@ function findingOf(trouble: FindingGroup): Finding {
     effect: effect?.() ?? first?.message ?? '',
     subjects: cases.slice(0, SHOWN).map(({ subject }) => subject),
     command: (isOne ? command : commandOfMany).replace('{}', () => name),
-    ...(times.length > 0 && { since: Math.min(...times) }),
+    ...(times.length > 0 && { since: times.reduce((a, b) => Math.min(a, b)) }),
+    ...(trouble.causedBy !== undefined && { causedBy: trouble.causedBy }),
   }
 }

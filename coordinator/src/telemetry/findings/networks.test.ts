@@ -1,13 +1,13 @@
 import { replayScript } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createDecideScript, createWorld } from '../../testing/index.ts'
-import { networkFindings } from './networks.ts'
+import { convergenceFindings } from './convergence.ts'
 
 it('reports a failed bridge, and its router until the gateway has moved', async () => {
   const world = createWorld()
   async function findingsAfter(...commands: string[]): Promise<string[]> {
     await replayScript([...commands, '----'].join('\n'), createDecideScript(world))
-    return networkFindings(world.state).flatMap(({ cases, reason }) =>
+    return convergenceFindings(world.state, new Map(), 0).flatMap(({ cases, reason }) =>
       cases.map(({ message, subject }) => `${reason} ${subject}: ${message}`),
     )
   }

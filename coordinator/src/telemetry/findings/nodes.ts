@@ -1,4 +1,4 @@
-/** Reports nodes that are offline, have hardware faults or deviate from their hardware profile. */
+/** Reports nodes that have hardware faults or deviate from their hardware profile. */
 
 import { CONFORMANT, type Node, plural, SOUND_CONDITION } from '@keelson/shared/model'
 import {
@@ -12,12 +12,11 @@ import { hardwareCases } from './hardware.ts'
 
 const casesOfNodes = createCaseFinder<Node>((node) => {
   const { meta, status } = node
-  const { conditions, offlineSince: since, phase } = status
+  const { conditions } = status
   const subject = `node/${meta.name}`
   const bmcProblem = status.power?.problem
   const message = replicationAddressProblem(node)
   return [
-    ...(phase === 'Offline' ? ([['HostOffline', { subject, since }]] as const) : []),
     ...failedConditionCase('HostUnsound', SOUND_CONDITION, subject, conditions),
     ...failedConditionCase('HostDeviates', CONFORMANT, subject, conditions),
     ...(bmcProblem ? ([['BmcUnusable', { subject, message: bmcProblem }]] as const) : []),
@@ -25,19 +24,10 @@ const casesOfNodes = createCaseFinder<Node>((node) => {
   ]
 })
 
-/** Nodes that are offline, have hardware faults or deviate from their profile. */
+/** Nodes that have hardware faults or deviate from their profile. */
 export function nodeFindings(state: StateView): readonly FindingGroup[] {
   const cases = casesOfNodes(state.nodes)
   const ofNodes = withCases(cases, [
-    {
-      reason: 'HostOffline',
-      urgency: 'Now',
-      one: '{} is offline',
-      many: '{} nodes are offline',
-      command: 'keelson node show {}',
-      commandOfMany: 'keelson node list',
-      effect: () => effectOfOffline(state, cases.get('HostOffline')!),
-    },
     {
       reason: 'HostUnsound',
       urgency: 'Now',
@@ -114,7 +104,8 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
 /** What was said of a state, for as long as that is as it was. */
 const SAID = new WeakMap<StateView, { readonly revision: number; readonly effect: string }>()
 
-function effectOfOffline(state: StateView, cases: readonly FindingCase[]): string {
+/** How many volumes and VMs the offline nodes have. */
+export function effectOfOffline(state: StateView, cases: readonly FindingCase[]): string {
   const { revision } = state
   const said = SAID.get(state)
   if (said?.revision === revision) return said.effect

@@ -6,9 +6,11 @@ import { type FindingGroup, withCases } from './finding-group.ts'
 
 const findStalled = createCaseFinder<Operation>(({ kind, meta, phase, subject, waiting }) => {
   if (phase !== 'Running' || !waiting?.stalled) return []
-  const { reason, remedy, since } = waiting
+  const { node, reason, remedy, since } = waiting
   const message = `${kind} of ${subject} is waiting for ${reason}${remedy && `; ${remedy}`}`
-  return [['OperationStalled', { subject, name: meta.name, since, message }]]
+  return [
+    ['OperationStalled', { subject, name: meta.name, since, message, causes: [`node/${node}`] }],
+  ]
 })
 
 /** Operations that have waited longer than expected. */

@@ -1,20 +1,16 @@
-/**
- * Reports unavailable or degraded volumes, and pool problems such as failing disks or low space.
- */
+/** Reports risks to data: stale replicas, missing votes, and failing or full pools. */
 
 import {
   HAS_SPACE,
   hasUnsavedKey,
   isDiskful,
-  isLocked,
   SOUND_CONDITION,
   type StoragePool,
-  subjectName,
   type Volume,
 } from '@keelson/shared/model'
-import { whyMembershipFrozen } from '../../kinds/index.ts'
+import { volumeCauses, whyMembershipFrozen } from '../../kinds/index.ts'
 import { createSelection, poolId, replicationProfileOf, type StateView } from '../../state/index.ts'
-import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
+import { createCaseFinder, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
 
 const casesOfPools = createCaseFinder<StoragePool>((pool) => {
@@ -23,52 +19,19 @@ const casesOfPools = createCaseFinder<StoragePool>((pool) => {
   return [
     ...failedConditionCase('PoolUnsound', SOUND_CONDITION, subject, conditions),
     ...failedConditionCase('PoolFull', HAS_SPACE, subject, conditions),
-    ...(isLocked(pool) ? failedConditionCase('PoolLocked', 'Ready', subject, conditions) : []),
     ...(hasUnsavedKey(pool) ? [['PoolKeyUnsaved', { subject }] as const] : []),
   ]
 })
 
-const casesOfVolumes = createCaseFinder<Volume>(({ meta, status: { phase } }) =>
-  phase === 'Failed' || phase === 'Degraded'
-    ? [[`Volume${phase}`, { subject: `volume/${meta.name}` }]]
-    : [],
-)
+const degraded = createSelection(({ status }: Volume) => status.phase === 'Degraded')
 
-/** Unavailable volumes, pool problems and degraded volumes, in this order. */
+/** Findings about volumes and pools that still work. */
 export function storageFindings(state: StateView): readonly FindingGroup[] {
-  const cases = casesOfVolumes(state.volumes)
-  const effectOf = (reason: string) => () => copiesOf(state, cases.get(reason)![0]!)
-  const [failed, degraded] = withCases(cases, [
-    {
-      reason: 'VolumeFailed',
-      urgency: 'Now',
-      one: 'Volume {} is unavailable',
-      many: '{} volumes are unavailable',
-      command: 'keelson volume show {}',
-      commandOfMany: 'keelson volume list',
-      effect: effectOf('VolumeFailed'),
-    },
-    {
-      reason: 'VolumeDegraded',
-      urgency: 'Soon',
-      one: 'Volume {} is degraded',
-      many: '{} volumes are degraded',
-      command: 'keelson volume show {}',
-      commandOfMany: 'keelson volume list',
-      effect: effectOf('VolumeDegraded'),
-    },
-  ])
-  return [
-    failed!,
-    staleVolumes(state, degraded!.cases),
-    ...poolFindings(state),
-    degraded!,
-    missingVotes(state),
-  ]
+  return [staleVolumes(state), ...poolFindings(state), missingVotes(state)]
 }
 
 /** The degraded volumes that healing leaves alone until an administrator decides. */
-function staleVolumes(state: StateView, degraded: readonly FindingCase[]): FindingGroup {
+function staleVolumes(state: StateView): FindingGroup {
   return {
     reason: 'VolumeStale',
     urgency: 'Now',
@@ -76,9 +39,16 @@ function staleVolumes(state: StateView, degraded: readonly FindingCase[]): Findi
     many: 'The online replicas of {} volumes may lack their latest writes',
     command: 'keelson volume show {}',
     commandOfMany: 'keelson volume list',
-    cases: degraded.flatMap(({ subject }) => {
-      const frozen = whyMembershipFrozen(state, state.volumes.get(subjectName({ subject }))!)
-      return frozen ? { subject, message: `${frozen.problem}; ${frozen.remedy}` } : []
+    isOutage: true,
+    cases: degraded(state.volumes).flatMap((volume) => {
+      const frozen = whyMembershipFrozen(state, volume)
+      if (!frozen) return []
+
+      return {
+        subject: `volume/${volume.meta.name}`,
+        message: `${frozen.problem}; ${frozen.remedy}`,
+        causes: volumeCauses(volume),
+      }
     }),
   }
 }
@@ -110,12 +80,6 @@ function missingVotes(state: StateView): FindingGroup {
   }
 }
 
-function copiesOf({ volumes }: StateView, { subject }: FindingCase): string {
-  const { replicas } = volumes.get(subject.slice(subject.indexOf('/') + 1))!.status
-  const good = replicas.filter(({ phase }) => phase === 'Ready').length
-  return `${good} of ${replicas.length} replicas are healthy`
-}
-
 /** Pools that have a failing disk, little free space or a problem with their key. */
 export function poolFindings(state: StateView): readonly FindingGroup[] {
   return withCases(casesOfPools(state.pools), [
@@ -132,14 +96,6 @@ export function poolFindings(state: StateView): readonly FindingGroup[] {
       one: 'Pool {} is running out of space',
       many: '{} pools are running out of space',
       command: 'keelson placement rebalance plan',
-    },
-    {
-      reason: 'PoolLocked',
-      urgency: 'Now',
-      one: 'Pool {} is locked',
-      many: '{} pools are locked',
-      command: 'keelson pool show {}',
-      commandOfMany: 'keelson pool list',
     },
     {
       reason: 'PoolKeyUnsaved',

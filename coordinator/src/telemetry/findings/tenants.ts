@@ -1,35 +1,62 @@
-/** Reports tenants that have nearly used up a quota. */
+/** Reports tenants that have nearly used up a quota, or exceed it. */
 
+import { formatQuotaAmount, quotaKeyLabel } from '../../kinds/index.ts'
 import { type StateView, totalOwnUsage } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'
 
 /** Part of a quota from which on its tenant should ask for more. */
 const NEARLY = 0.9
 
-/** Tenants that have nearly used a quota. */
-export function tenantFindings({ table, tenancy }: StateView): readonly FindingGroup[] {
-  const cases = table('tenant')
+interface Usage {
+  readonly key: string
+  readonly used: number
+  readonly quota: number
+}
+
+/** Tenants that have nearly used a quota, or more. */
+export function tenantFindings(state: StateView): readonly FindingGroup[] {
+  const cases = state
+    .table('tenant')
     .sortedIds()
     .flatMap((tenant) => {
-      const standing = tenancy.standing(tenant)
-      const full = [...standing.quota].flatMap(([resource, quota]) => {
-        const used =
-          (totalOwnUsage(standing).get(resource) ?? 0) + (standing.children.get(resource) ?? 0)
-        return quota > 0 && used >= quota * NEARLY
-          ? [`${Math.floor((100 * used) / quota)} % of ${resource}`]
-          : []
-      })
-      return full.length > 0 ? [{ subject: `tenant/${tenant}`, message: full.join(', ') }] : []
+      const usages = highUsages(state, tenant)
+      if (usages.length === 0) return []
+      return { subject: `tenant/${tenant}`, message: usages.map(describeUsage).join(', '), usages }
     })
+  const all = cases.flatMap(({ usages }) => usages)
+
   return [
     {
       reason: 'QuotaNearlyUsed',
       urgency: 'Soon',
-      one: 'Tenant {} has nearly used its quota',
-      many: '{} tenants have nearly used their quotas',
+      one: `Tenant {} ${verdictOn(all)} its quota`,
+      many: `{} tenants are ${all.some(isExceeded) ? 'near or over' : 'near or at'} their quotas`,
       command: 'keelson tenant show {}',
       commandOfMany: 'keelson tenant list',
       cases,
     },
   ]
+}
+
+function highUsages({ tenancy }: StateView, tenant: string): readonly Usage[] {
+  const standing = tenancy.standing(tenant)
+  const own = totalOwnUsage(standing)
+
+  return [...standing.quota].flatMap(([key, quota]) => {
+    const used = (own.get(key) ?? 0) + (standing.children.get(key) ?? 0)
+    return used > 0 && used >= quota * NEARLY ? { key, used, quota } : []
+  })
+}
+
+function isExceeded({ quota, used }: Usage): boolean {
+  return used > quota
+}
+
+function verdictOn(usages: readonly Usage[]): string {
+  if (usages.some(isExceeded)) return 'is over'
+  return usages.some(({ quota, used }) => used === quota) ? 'has used up' : 'has nearly used'
+}
+
+function describeUsage({ key, quota, used }: Usage): string {
+  return `${quotaKeyLabel(key)}: ${formatQuotaAmount(key, used)} of ${formatQuotaAmount(key, quota)}`
 }

@@ -73,6 +73,14 @@ export async function clusterMetrics(
         value: count,
       })),
     ),
+    gauge(
+      'finding_cause_info',
+      'Always 1. Names the finding that explains this one; empty for a root cause.',
+      findings.map(({ causedBy = '', reason }) => ({
+        labels: { reason, cause: causedBy },
+        value: 1,
+      })),
+    ),
     gauge('store_size_bytes', 'Size of the cluster state store in bytes.', [
       { value: status.sizeBytes },
     ]),

@@ -1,5 +1,11 @@
 /** Formats a notification as a title, as plain text and as a webhook payload. Pure. */
-import { type Event, type Finding, plural } from '@keelson/shared/model'
+import {
+  type Event,
+  type Finding,
+  groupByCause,
+  plural,
+  type RootCause,
+} from '@keelson/shared/model'
 import type { ClusterChanges, Notification } from '../../kinds/index.ts'
 
 const MAX_TITLE_LENGTH = 160
@@ -19,9 +25,9 @@ export function formatTitle({ changes, type }: Notification, clusterId: string):
 
 function headlines({ events, opened, resolved }: ClusterChanges): string[] {
   return [
-    ...opened.map(({ summary }) => summary),
+    ...groupByCause(opened).map(({ cause }) => cause.summary),
     ...events.map(({ reason, subject }) => `${reason}: ${subject}`),
-    ...resolved.map(({ summary }) => `Resolved: ${summary}`),
+    ...groupByCause(resolved).map(({ cause }) => `Resolved: ${cause.summary}`),
   ]
 }
 
@@ -36,12 +42,11 @@ export function formatText(message: Notification, clusterId: string): string {
 
 function sections({ events, omittedEvents, ongoing, opened, resolved }: ClusterChanges): string[] {
   const omitted = omittedEvents > 0 ? [item(`and ${omittedEvents} more`)] : []
-  const summaryItem = ({ summary }: Finding): string => item(summary)
   return [
-    ...section('New problems', opened.map(problemItem)),
+    ...section('New problems', groupByCause(opened).map(problemItem)),
     ...section('Events', [...events.map(eventItem), ...omitted]),
-    ...section('Resolved', resolved.map(summaryItem)),
-    ...section('Still open', ongoing.map(summaryItem)),
+    ...section('Resolved', groupByCause(resolved).map(summaryItem)),
+    ...section('Still open', groupByCause(ongoing).map(summaryItem)),
   ]
 }
 
@@ -49,9 +54,21 @@ function section(heading: string, items: readonly string[]): string[] {
   return items.length > 0 ? [`${heading}:\n${items.join('\n')}`] : []
 }
 
-function problemItem({ command, count, effect, subjects, summary }: Finding): string {
+function problemItem({ cause, consequences }: RootCause<Finding>): string {
+  const { command, count, effect, subjects, summary } = cause
   const names = count > subjects.length ? [...subjects, '…'] : subjects
-  return item(summary, count > 1 ? names.join(', ') : '', effect, command && `Run: ${command}`)
+
+  return item(
+    summary,
+    count > 1 ? names.join(', ') : '',
+    effect,
+    ...consequences.map((one) => [one.summary, one.effect].filter(Boolean).join(': ')),
+    command && `Run: ${command}`,
+  )
+}
+
+function summaryItem({ cause, consequences }: RootCause<Finding>): string {
+  return item(cause.summary, ...consequences.map(({ summary }) => summary))
 }
 
 function eventItem({ message, reason, subject, time }: Event): string {

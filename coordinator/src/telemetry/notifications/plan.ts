@@ -66,7 +66,12 @@ export function planNotification(observed: Observation): NotificationPlan {
 
 /** Leaves out the texts, some of which contain an age or a percentage. */
 function fingerprintOf(findings: readonly Finding[], events: readonly Event[]): string {
-  const problems = findings.map(({ count, reason, subjects }) => [reason, count, subjects])
+  const problems = findings.map(({ count, reason, subjects, urgency }) => [
+    reason,
+    urgency,
+    count,
+    subjects,
+  ])
   return JSON.stringify([problems, events.length])
 }
 
@@ -102,7 +107,8 @@ function changesOf(
 }
 
 /** A finding names only its first subjects, so a larger one is compared by count alone. */
-function covers(old: Finding, { count, reason, subjects }: Finding): boolean {
+function covers(old: Finding, { count, reason, subjects, urgency }: Finding): boolean {
   if (reason !== old.reason || count > old.count) return false
+  if (urgency === 'Now' && old.urgency !== 'Now') return false
   return old.count > old.subjects.length || subjects.every((one) => old.subjects.includes(one))
 }

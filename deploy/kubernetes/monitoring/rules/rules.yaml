@@ -23,8 +23,7 @@ spec:
             summary: Coordinator {{ $labels.instance }} is not responding.
             command: keelson cluster status
         - alert: KeelsonCommitsSlow
-          expr:
-            histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
+          expr: histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
             0.5
           for: 10m
           labels:
@@ -72,7 +71,8 @@ spec:
             summary: The last backup of the cluster state is older than a week.
             command: keelson cluster backup keelson.backup
         - alert: KeelsonNodeOffline
-          expr: max by (node) (keelson_node_online) == 0
+          expr: max by (node) (keelson_node_online) == 0 unless on ()
+            keelson_findings{reason="HostOffline",urgency="soon"}
           for: 5m
           labels:
             severity: warning
@@ -104,7 +104,8 @@ spec:
             command: keelson volume resync
         - alert: KeelsonRackOffline
           expr: max by (rack) (keelson_node_online * on (node) group_left (rack) max by (node, rack)
-            (keelson_node_info{rack!=""})) == 0
+            (keelson_node_info{rack!=""})) == 0 unless on ()
+            keelson_findings{reason="HostOffline",urgency="soon"}
           for: 2m
           labels:
             severity: critical
@@ -133,8 +134,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
+            summary: Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
               }} of its endurance.
             command: keelson disk list --troubled --node {{ $labels.node }}
         - alert: KeelsonHardwareFails
@@ -150,12 +150,11 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
+            summary: Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
               humanize }} times within an hour.
             command: keelson node hardware {{ $labels.node }} --section nics
         - alert: KeelsonVolumesFailed
-          expr: sum(keelson_volumes{phase="Failed"}) > 0
+          expr: max(keelson_findings{reason="VolumeFailed",urgency="now"}) > 0
           for: 1m
           labels:
             severity: critical
@@ -196,8 +195,7 @@ spec:
             summary: Pool {{ $labels.node }}/{{ $labels.pool }} has {{ $value | humanizePercentage }} left.
             command: keelson pool show {{ $labels.node }}/{{ $labels.pool }}
         - alert: KeelsonNoRoomForLostHost
-          expr:
-            max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
+          expr: max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
             (pool) (keelson_pool_size_bytes) > 1
           for: 30m
           labels:
@@ -253,6 +251,14 @@ spec:
           annotations:
             summary: "{{ $value }} VMs have failed."
             command: keelson vm list --sort-by phase
+        - alert: KeelsonMachinesNotReady
+          expr: max(keelson_findings{reason="MachineNotReady",urgency="now"}) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} VMs should be running, but are not ready."
+            command: keelson cluster status
         - alert: KeelsonQuotaNearlyUsed
           expr: max by (tenant, resource) (keelson_tenant_used_in_tree) / (max by (tenant, resource)
             (keelson_tenant_quota) > 0) > 0.9
@@ -265,8 +271,8 @@ spec:
             command: keelson tenant show {{ $labels.tenant }}
         - alert: KeelsonNeedsPerson
           expr: max by (reason)
-            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"})
-            > 0
+            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|MachineNotReady|PoolNotReady|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"})
+            > 0 unless on (reason) keelson_finding_cause_info{cause!=""}
           for: 15m
           labels:
             severity: warning

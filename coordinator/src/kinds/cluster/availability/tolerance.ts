@@ -7,11 +7,14 @@ import {
   plural,
   type Tolerance,
   type ToleranceGap,
+  type Volume,
 } from '@keelson/shared/model'
 import { fleetView, placedRules, verifyLoss } from '../../../placement/index.ts'
 import { keepsMajority, needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
+import { isVmDown } from '../../vms/vm/outage.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { verdictOnLoss } from '../fencing/failover.ts'
 import { hasSurvivor } from '../fencing/policy.ts'
@@ -26,6 +29,7 @@ type Cause = Pick<ToleranceGap, 'problem' | 'reason' | 'remedy'>
 type Exposure = Cause & { readonly subject: string }
 
 const CAUSES = {
+  Unavailable: ['already unavailable', 'resolve the open problems first'],
   SingleReplica: ['only one replica', 'add a replica'],
   NoCurrentReplica: [
     'only one replica is online and up to date',
@@ -77,13 +81,47 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
     const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
     return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
   })
+
+  const data = withOutages(
+    unavailableVolumes(state),
+    online.flatMap((node) => exposedVolumes(state, node)),
+  )
+  const vms = withOutages(
+    unavailableVms(state),
+    online.flatMap((node) => exposedVms(state, plane, [node], breaks)),
+  )
   return {
-    data: hasData ? summarize(online.flatMap((node) => exposedVolumes(state, node))) : EMPTY,
-    vms: hasVms
-      ? summarize(online.flatMap((node) => exposedVms(state, plane, [node], breaks)))
-      : EMPTY,
+    data: hasData ? summarize(data) : EMPTY,
+    vms: hasVms || vms.length > 0 ? summarize(vms) : EMPTY,
     controlPlane: summarize(outages),
   }
+}
+
+/** What is down already survives nothing, whichever node fails next. */
+function withOutages(down: readonly string[], exposures: readonly Exposure[]): readonly Exposure[] {
+  const subjects = new Set(down)
+  return [
+    ...down.map((subject) => exposure(subject, 'Unavailable')),
+    ...exposures.filter(({ subject }) => !subjects.has(subject)),
+  ]
+}
+
+function unavailableVolumes(state: StateView): readonly string[] {
+  // A volume's record follows a moment after its node has gone offline.
+  const isStranded = ({ status }: Volume): boolean =>
+    status.phase !== 'Deleting' &&
+    !status.replicas.some((replica) => isDiskful(replica) && isOnline(state, replica.node))
+
+  return [...state.volumes.values()]
+    .filter(({ meta }) => !isImageCopy(meta.name))
+    .filter((volume) => isStranded(volume) || whyVolumeUnavailable(volume))
+    .map(({ meta }) => `volume/${meta.name}`)
+}
+
+function unavailableVms(state: StateView): readonly string[] {
+  return [...state.virtualMachines.values()]
+    .filter((vm) => isVmDown(state, vm))
+    .map(({ meta }) => `vm/${meta.name}`)
 }
 
 /** Adds the VMs that would not restart automatically to the capacity check of one domain. */

@@ -61,7 +61,8 @@ export function gatewayFailure(
   return failure && `gateway node ${status.exitNode} cannot forward: ${failure}`
 }
 
-function bridgeName(state: StateView, network: string, node: string): string | undefined {
+/** The bridge that connects a node to an external network, if it has one. */
+export function bridgeName(state: StateView, network: string, node: string): string | undefined {
   const spec = state.table('network').get(network)?.spec
   const labels = state.nodes.get(node)?.meta.labels
   return spec && labels && spec.kind !== 'Geneve' ? bridgeTo(spec, labels) : undefined

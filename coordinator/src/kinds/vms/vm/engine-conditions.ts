@@ -7,8 +7,15 @@ import type {
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
+import { whyCannotWrite } from '../../common/volume-outage.ts'
 import { failoverDelayMs } from './failover-delay.ts'
-import { NO_QUORUM, volumesWithoutQuorum, whyWaitsForQuorum } from './lost-quorum.ts'
+import {
+  hasStaleQuorumCondition,
+  NO_QUORUM,
+  showsNoQuorum,
+  volumesWithoutQuorum,
+  whyWaitsForQuorum,
+} from './lost-quorum.ts'
 import { whyNotLiveMigratable } from './migratability.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
 
@@ -35,7 +42,9 @@ export function engineConditions(
   const ready =
     phase === 'Unknown'
       ? unknown(state, vm)
-      : (noQuorum(state, vm) ?? readyCondition(engine, node, phase))
+      : (noQuorum(state, vm) ??
+        unusableDisk(state, vm, phase) ??
+        readyCondition(engine, node, phase))
   return [ready, ...(node === '' ? [] : [migratable])]
 }
 
@@ -66,6 +75,38 @@ function noQuorum(state: StateView, vm: VirtualMachine): Found | undefined {
     : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow`
   const message = `the VM cannot write: volume ${volume.meta.name} has no quorum or no reachable data on ${vm.status.node}; ${outlook}`
   return { type: 'Ready', status: 'False', reason: NO_QUORUM, message }
+}
+
+const DISK_UNAVAILABLE = 'DiskUnavailable'
+
+/** Only the VM's own node knows: a peer whose agent is down may still serve the data. */
+function unusableDisk(
+  state: StateView,
+  { status }: VirtualMachine,
+  phase: VirtualMachinePhase,
+): Found | undefined {
+  if (!status.engine || !READY.has(phase)) return undefined
+
+  for (const { volume } of status.disks) {
+    const own = state.volumes.get(volume)?.status.replicas.find(({ node }) => node === status.node)
+    const obstacle = own && whyCannotWrite(own)
+    if (obstacle !== undefined) {
+      const message = `volume ${volume} is unavailable: ${obstacle}`
+      return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message }
+    }
+  }
+  return undefined
+}
+
+/** Whether a disk has stopped or resumed working since the VM's conditions were derived. */
+export function hasStaleDiskCondition(state: StateView, name: string): boolean {
+  if (hasStaleQuorumCondition(state, name)) return true
+
+  const vm = state.virtualMachines.get(name)
+  if (!vm || showsNoQuorum(vm)) return false
+
+  const isShown = vm.status.conditions.some(({ reason }) => reason === DISK_UNAVAILABLE)
+  return isShown !== (unusableDisk(state, vm, vm.status.phase) !== undefined)
 }
 
 function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {

@@ -1,0 +1,85 @@
+/** Convergence of VMs. */
+import type { Condition } from '@keelson/shared/model'
+import type { StateView, VmRecord } from '../../state/index.ts'
+import { whyVolumeUnavailable } from '../common/volume-outage.ts'
+import { isVmDown } from '../vms/vm/outage.ts'
+import { isOnNode } from '../vms/vm/phase.ts'
+import { HELD } from '../vms/vm/run-state.ts'
+import { stopSecondsOf } from '../vms/vm/stop-grace.ts'
+import {
+  type ConvergenceCheck,
+  type Divergence,
+  OUTAGE_DELAY_MS,
+  type Problem,
+} from './divergence.ts'
+
+const FAILED: Problem = {
+  reason: 'MachineFailed',
+  urgency: 'Now',
+  one: 'VM {} has failed',
+  many: '{} VMs have failed',
+  isOutage: true,
+}
+const NOT_READY: Problem = {
+  reason: 'MachineNotReady',
+  urgency: 'Now',
+  one: 'VM {} should be running, but is not ready',
+  many: '{} VMs should be running, but are not ready',
+  isOutage: true,
+}
+const NOT_STOPPED: Problem = {
+  reason: 'MachineNotStopped',
+  urgency: 'Soon',
+  one: 'VM {} has not stopped',
+  many: '{} VMs have not stopped',
+}
+
+/** A VM is as requested when it is Ready, or else stopped on purpose. */
+export const vmCheck: ConvergenceCheck<VmRecord> = {
+  title: 'VM',
+  isSettled: (vm) =>
+    !conditionOf(vm, HELD) &&
+    (vm.status.phase === 'Stopped' || conditionOf(vm, 'Ready')?.status === 'True'),
+  nodesOf: ({ status }) => (status.node === '' ? [] : [status.node]),
+  divergences(vm, state) {
+    const { node, phase } = vm.status
+    const condition = conditionOf(vm, HELD) ?? conditionOf(vm, node === '' ? 'Placed' : 'Ready')
+    const details: Omit<Divergence, 'problem'> = {
+      message: condition?.message || `it is ${phase} on ${node}`,
+      since: condition?.lastTransitionAt,
+      causes: causesOf(state, vm),
+    }
+
+    const found: Divergence[] = phase === 'Failed' ? [{ ...details, problem: FAILED }] : []
+    if (!isVmDown(state, vm)) {
+      const delayMs = stopSecondsOf(vm) * 1_000 + OUTAGE_DELAY_MS
+      // The hold after a restore keeps a guest from starting, but does not stop one.
+      if (isOnNode(vm) && !vm.recovery) found.push({ ...details, problem: NOT_STOPPED, delayMs })
+    } else if (!awaitsDisks(state, vm)) {
+      // Also while it is Failed, so that each new attempt does not restart the delay.
+      found.push({ ...details, problem: NOT_READY, delayMs: OUTAGE_DELAY_MS })
+    }
+    return found
+  },
+}
+
+function conditionOf({ status }: VmRecord, type: string): Condition | undefined {
+  return status.conditions.find((condition) => condition.type === type)
+}
+
+/** Disks that are being filled take longer than a start, and have their own findings. */
+function awaitsDisks(state: StateView, { status }: VmRecord): boolean {
+  return status.disks.some((disk) => {
+    const volume = state.volumes.get(disk.volume)
+    return volume?.status.phase === 'Pending' && !whyVolumeUnavailable(volume)
+  })
+}
+
+/** A disk that is only degraded does not explain why its VM is down. */
+function causesOf(state: StateView, { status }: VmRecord): readonly string[] {
+  const unavailable = status.disks
+    .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+    .filter(whyVolumeUnavailable)
+
+  return [`node/${status.node}`, ...unavailable.map(({ meta }) => `volume/${meta.name}`)]
+}

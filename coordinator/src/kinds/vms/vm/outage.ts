@@ -1,0 +1,28 @@
+/** Decides whether a VM is out of service without anyone having asked for that. */
+import type { StateView, VmRecord } from '../../../state/index.ts'
+import type { VmHoldKind } from '../../common/vm-holds.ts'
+import { vmRunState } from './run-state.ts'
+
+const IS_PLANNED: Readonly<Record<VmHoldKind, boolean>> = {
+  Suspension: true,
+  Shutdown: true,
+  Reinstall: true,
+  Rescue: true,
+  Rollback: true,
+  Clone: true,
+  DiskOperation: true,
+  DisksElsewhere: false,
+  Recovery: false,
+}
+
+/** Whether the VM should run, and is not known to work. */
+export function isVmDown(state: StateView, vm: VmRecord): boolean {
+  const { conditions, phase } = vm.status
+  if (conditions.some(({ status, type }) => type === 'Ready' && status === 'True')) return false
+
+  const { hold, intent } = vmRunState(state, vm)
+  if (hold) return !IS_PLANNED[hold.kind]
+
+  // A guest may shut itself down, and a restart begins with a stop.
+  return intent === 'Run' && phase !== 'Stopped' && phase !== 'Stopping'
+}
