@@ -101,6 +101,8 @@ function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): 
   if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
   // Two diskless nodes need no connection.
   if (toA.role !== 'Diskful' && toB.role !== 'Diskful') return false
+  // DRBD has no bitmap for such a peer: "The peer is configured to be diskless but presents ...".
+  if ((a.volume && toA.role !== 'Diskful') || (b.volume && toB.role !== 'Diskful')) return false
   if (fabric.cuts.has(nodePairKey(nodeOf(a), nodeOf(b)))) return false
   if (a.standAlone.has(nodeOf(b)) || b.standAlone.has(nodeOf(a))) return false
   if (!a.primary || !b.primary || allowsDualPrimary(fabric.clock.now(), a, b)) return true
