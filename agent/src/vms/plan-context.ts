@@ -21,6 +21,8 @@ export interface RunPermission {
   readonly volume: string
   /** One of its volumes that is Secondary on this node. */
   readonly secondary?: string | undefined
+  /** Since when the node is Primary with quorum on the VM's volumes; absent if none needs quorum. */
+  readonly heldSince?: number | undefined
   /** The name of a VM that must start first. */
   readonly after?: string | undefined
 }

@@ -3,9 +3,16 @@
  * state may be stale while the coordinator is unreachable, so the DRBD peers of the VM's volumes
  * decide instead. Pure.
  */
+import { DEFAULT_FAILOVER_AFTER_MS, SESSION_DETECTION_MS } from '@keelson/shared/node-items'
 import type { RunPermission, VmPlan, VmPlanInput } from './plan-context.ts'
 
 const LOOK_AGAIN_MS = 1_000
+
+/**
+ * For this long after a failover, the old node cannot have restarted the guest. It waits for at
+ * least the default delay, part of which may have passed while its peers' reports were in transit.
+ */
+const PROMPT_TAKEOVER_MS = DEFAULT_FAILOVER_AFTER_MS - SESSION_DETECTION_MS
 
 /** Why a fenced VM has ended. */
 export const FENCED = 'self-fenced: its node had neither quorum nor a coordinator'
@@ -23,10 +30,35 @@ export function planWatchdog({ isFenced, now, right, seen }: VmPlanInput): VmPla
 }
 
 /** The plan for a stopped VM that may not start yet; undefined if it may. */
-export function planWait({ bootId, notes, now, right }: VmPlanInput): VmPlan | undefined {
-  const message = right && whyNotYet(right, notes.bootId !== bootId)
+export function planWait(input: VmPlanInput): VmPlan | undefined {
+  const { bootId, notes, now, right } = input
+  const message = right && (whyNotYet(right, notes.bootId !== bootId) ?? whyContested(right, input))
   if (message === undefined) return undefined
   return { phase: 'Pending', state: 'Starting', message, nextAt: now + LOOK_AGAIN_MS }
+}
+
+/**
+ * After a failover, two nodes want the VM until the old one reaches a coordinator. DRBD promotes
+ * only one at a time, but the other's guest lives until it is self-fenced. A node that may have a
+ * rival therefore holds the volumes for the failover delay before it starts the VM.
+ */
+function whyContested(
+  { heldSince, isHeard }: RunPermission,
+  { now, wanted }: VmPlanInput,
+): string | undefined {
+  if (heldSince === undefined || !wanted) return undefined
+  const { failover, takeover } = wanted
+
+  const isLateTakeover = takeover !== undefined && heldSince > takeover.at + PROMPT_TAKEOVER_MS
+  if (isHeard && !isLateTakeover) return undefined
+
+  const delayMs = Math.max(
+    DEFAULT_FAILOVER_AFTER_MS,
+    failover?.afterMs ?? 0,
+    takeover?.delayMs ?? 0,
+  )
+  if (now >= heldSince + delayMs) return undefined
+  return `waiting ${delayMs / 1_000} s, so that another node that may run the VM can self-fence`
 }
 
 function whyNotYet(

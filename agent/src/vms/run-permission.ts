@@ -27,7 +27,7 @@ export interface RunPermissions {
   quorumVolumesOf(uid: string): readonly string[]
 }
 
-interface Known extends Pick<RunPermission, 'consent' | 'secondary' | 'volume'> {
+interface Known extends Pick<RunPermission, 'consent' | 'heldSince' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
   readonly quorumVolumes: readonly string[]
   /** Differs when one of them stands otherwise. */
@@ -59,12 +59,19 @@ export function createRunPermissions(
     const saying = (consent: PeerConsent) =>
       volumes.find((name) => all.get(name)?.consent === consent)
     const consent = WORST_FIRST.find(saying) ?? 'Given'
+
+    const quorumVolumes = volumes.filter((name) => all.get(name)?.needsQuorum)
+    const isHeld =
+      quorumVolumes.length > 0 &&
+      quorumVolumes.every((name) => all.get(name)!.isUsable && all.get(name)!.consent === 'Given')
+
     return {
       consent,
+      heldSince: isHeld ? (before?.heldSince ?? clock.now()) : undefined,
       volume: saying(consent) ?? '',
       secondary: volumes.find((name) => all.get(name)?.isSecondary),
       volumes,
-      quorumVolumes: volumes.filter((name) => all.get(name)?.needsQuorum),
+      quorumVolumes,
       sight: JSON.stringify(volumes.map((name) => all.get(name))),
     }
   }

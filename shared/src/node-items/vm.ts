@@ -101,6 +101,8 @@ const spec = v.object({
   keepsDevices: v.optional(v.boolean()),
   /** The setting `vm.failover-after`; absent if it was never changed. */
   failover: v.optional(v.object({ afterMs: integer(1_000), revision: integer(0) })),
+  /** The VM has failed over from a node that does not know it yet, and may start it again. */
+  takeover: v.optional(v.object({ at: v.number(), delayMs: v.number() })),
 })
 
 /** "Arriving": the guest still runs on the migration source. */

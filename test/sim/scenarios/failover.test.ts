@@ -72,3 +72,53 @@ it('kills the old guest first, although its node missed a shorter delay', () =>
     await untilMoved(scenario, home)
     expect(scenario.guestsOf('web')).not.toContain(home)
   }))
+
+/** The new node is too slow to promote, so the old one regains quorum as the only primary. */
+it.each([
+  ['self-fenced', 15_000],
+  ['self-fenced', 60_000],
+  ['rebooted', 60_000],
+])('runs one guest if a %s node replicates for %d ms after the failover', (fate, healedMs) =>
+  withVm(3, async (scenario, home) => {
+    const { faults, state, until, wait } = scenario
+    const node = () => state().virtualMachines.get('web')!.status.node
+    faults.cutControl(home)
+    const heal = fate === 'rebooted' ? faults.powerOff(home) : faults.cutReplication(home)
+
+    await until(() => node() !== home, 1)
+    const startAgent = faults.killAgent(node())
+    await wait(1_000)
+    heal()
+    await wait(healedMs)
+
+    faults.cutReplication(home)
+    startAgent()
+    await untilMoved(scenario, home)
+  }),
+)
+
+it('restarts a self-fenced VM without a coordinator once quorum is back', () =>
+  withVm(3, async ({ faults, guestsOf, isWriting, until }, home) => {
+    faults.stopCoordinator()
+    const heal = faults.cutReplication(home)
+    await until(() => guestsOf('web').length === 0)
+
+    heal()
+    await until(() => isWriting('web'))
+  }))
+
+it('says why the volume of a starting VM cannot be attached', () =>
+  runScenario({ drbd: 8 }, async ({ createVm, faults, run, state, until, wait }) => {
+    const home = await createVm('web', 2)
+    faults.cutReplication(home)
+    await wait(20_000)
+    faults.powerOff(home)
+    await wait(10_000)
+    await run('ConfirmNodeOff', { node: home, why: 'powered off' })
+
+    const { virtualMachines } = state()
+    const ready = () =>
+      virtualMachines.get('web')!.status.conditions.find((c) => c.type === 'Ready')
+    await until(() => ready()?.reason === 'AttachRefused')
+    expect(ready()?.message).toMatch(/may be outdated.*keelson volume attach web-root .* --force/)
+  }))

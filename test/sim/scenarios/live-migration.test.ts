@@ -36,3 +36,15 @@ describe.each(['Secondary', 'Primary'])('when a link fails while the target is %
       }),
   )
 })
+
+it('fails a migration whose source reboots, and restarts the VM', () =>
+  runScenario({}, async ({ createVm, faults, isWriting, run, state, until }) => {
+    const source = await createVm('web', 3)
+    const powerOn = faults.powerOff(source)
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+
+    powerOn()
+    await until(() => isWriting('web'))
+    expect(state().operations.get(name)?.phase).toBe('Failed')
+  }))

@@ -62,7 +62,7 @@ it.each<[string, Phase[]]>([
     'each outage is short',
     [
       [19, 'dead', 'no quorum'],
-      [1, 'dead', 'quorum'],
+      [4, 'dead', 'quorum'],
       [19, 'dead', 'no quorum'],
     ],
   ],
@@ -91,6 +91,15 @@ it.each<[string, Phase[], number]>([
       [30, 'dead', 'no quorum'],
     ],
     120,
+  ],
+  [
+    'quorum returns only for a moment',
+    [
+      [19, 'dead', 'no quorum'],
+      [1, 'dead', 'quorum'],
+      [19, 'dead', 'no quorum'],
+    ],
+    21,
   ],
   ['the agent keeps restarting', [[30, 'restarted', 'no quorum']], 20],
   [

@@ -45,11 +45,16 @@ interface Countdown {
   vm: LeasedVm
   /** When the node last had quorum or a coordinator. */
   safeAt: number
+  /** Set from a loss of quorum until the next renewal, with the time at which quorum returned. */
+  outage?: { returnedAt?: number } | undefined
   state: 'Counting' | 'Killing' | 'Dead'
 }
 
 /** A lease of this age has missed a renewal. Until then, the kernel is not queried. */
 const STALE_MS = 2 * WATCHDOG_TICK_MS
+
+/** The coordinator can miss a shorter return of quorum, and go on counting toward a failover. */
+const STABLE_MS = 3 * WATCHDOG_TICK_MS
 
 /** Starts the watchdog. */
 export function startWatchdog(options: WatchdogOptions): Watchdog {
@@ -82,7 +87,8 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     hasAnswer = true
 
     for (const countdown of countdowns.values()) {
-      if (!countdown.vm.volumes.some((volume) => lost.has(volume))) renew(countdown, askedAt)
+      if (countdown.vm.volumes.some((volume) => lost.has(volume))) countdown.outage = {}
+      else renewOnceStable(countdown, askedAt)
     }
   }
 
@@ -100,7 +106,10 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     limit.cancel()
   }
 
-  function isDue({ safeAt, state, vm }: Countdown): boolean {
+  function isDue({ outage, safeAt, state, vm }: Countdown): boolean {
+    // Quorum that has returned in time gets the chance to become stable.
+    if (outage?.returnedAt !== undefined && now() < outage.returnedAt + 2 * STABLE_MS) return false
+
     // An old lease alone is no reason to kill: the agent may have died long ago on a healthy node.
     const since = hasAnswer ? safeAt : Math.max(safeAt, startedAt)
     return state !== 'Dead' && now() - since >= vm.timeoutMs
@@ -147,8 +156,18 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   }
 }
 
+function renewOnceStable(countdown: Countdown, at: number): void {
+  const { outage } = countdown
+  if (outage) {
+    outage.returnedAt ??= at
+    if (at - outage.returnedAt < STABLE_MS) return
+  }
+  renew(countdown, at)
+}
+
 function renew(countdown: Countdown, at: number): void {
   if (at <= countdown.safeAt) return
   countdown.safeAt = at
+  countdown.outage = undefined
   countdown.state = 'Counting'
 }

@@ -30,6 +30,8 @@ export interface AssignmentRecord extends Assignment {
   readonly heldBy?: string
   /** The node is unreachable and has stopped the VM, or at least cannot write to its volumes. */
   readonly isOutvoted?: true
+  /** When it was outvoted, and after which failover delay. */
+  readonly takeover?: { readonly at: number; readonly delayMs: number }
   /** The last revision of the setting `vm.failover-after` that the node has acknowledged. */
   readonly failoverRevision?: number
   readonly phase: 'Pending' | 'Ready' | 'Failed'

@@ -6,7 +6,12 @@
 
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'
-import { type Draft, type StateView, tunnelAddressOf } from '../../../state/index.ts'
+import {
+  createGrouping,
+  type Draft,
+  type StateView,
+  tunnelAddressOf,
+} from '../../../state/index.ts'
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import type { Report } from '../../common/on-nodes.ts'
@@ -83,6 +88,22 @@ function holds(state: StateView, name: string, node: string): boolean {
   )
 }
 
+/** The latest failover from another node that has neither released the VM nor been fenced. */
+export function takeoverOf(
+  state: StateView,
+  name: string,
+  node: string,
+): ItemSpec<'machine'>['takeover'] {
+  const rivals = outvotedByVm(state.table('hostItem'), name).filter(
+    (one) => one.node !== node && !currentOffConfirmation(state.nodes.get(one.node)),
+  )
+  return rivals.map(({ takeover }) => takeover!).sort((a, b) => b.at - a.at)[0]
+}
+
+const outvotedByVm = createGrouping(({ name, takeover }: AssignmentRecord) =>
+  takeover ? name : '',
+)
+
 /** Records which other node may still have the VM. */
 export function recordPreviousHolder(draft: Draft, { kind, name, node }: AssignmentRecord): void {
   const { state } = draft
@@ -90,7 +111,7 @@ export function recordPreviousHolder(draft: Draft, { kind, name, node }: Assignm
   const id = assignmentRecordId(node, { kind, name })
   const item = draft.get('hostItem', id)
   if (!vm || !item) return
-  const { heldBy: before, isOutvoted, ...rest } = item
+  const { heldBy: before, isOutvoted, takeover: _, ...rest } = item
   const target = liveMigrationTarget(state, vm)
   const heldBy = target === undefined || target === node ? findHolder(state, item) : target
   if (heldBy !== before || isOutvoted)

@@ -8,7 +8,9 @@ import { findConflict } from '../../../operations/index.ts'
 import { sharesVolume } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { hasComparedWith } from '../../storage/replica/connections.ts'
 import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { runsOnAssignedNode } from './phase.ts'
 
@@ -66,8 +68,8 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
     }
 
     // Replicas can regain quorum among themselves although all of them have missed writes.
-    if (quorate.every((replica) => replicasNewerThan(state, volume, replica).length > 0)) {
-      return 'the replicas with quorum may lack its last writes'
+    if (!quorate.some((replica) => hasAllWrites(state, volume, replica))) {
+      return `the replicas with quorum may lack its last writes; reconnect ${vm.status.node} to them`
     }
 
     if (status.migration || findConflict(state, `volume/${meta.name}`, 'detach')) {
@@ -93,6 +95,15 @@ function lacksQuorum({ replication }: Replica): boolean {
   return replication?.quorum === false || replication?.suspended.includes('no-data') === true
 }
 
+/** A diskless node keeps no writes of its own, so it is enough that all the replicas agree. */
+function hasAllWrites(state: StateView, volume: Volume, own: Replica): boolean {
+  return (
+    replicasNewerThan(state, volume, own).length === 0 ||
+    dataReplicas(volume).every(({ node }) => node === own.node || hasComparedWith(own, node))
+  )
+}
+
+/** A volume that needs no quorum reports none. */
 function hasQuorumAndData(state: StateView, { node, replication }: Replica): boolean {
-  return isOnline(state, node) && replication?.quorum === true && replication.disk === 'UpToDate'
+  return isOnline(state, node) && replication?.disk === 'UpToDate' && replication.quorum !== false
 }

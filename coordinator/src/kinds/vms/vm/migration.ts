@@ -36,7 +36,11 @@ import {
   withoutLocalDisks,
 } from './local-disks.ts'
 import { canRestartBesideQuorum, nodesWithoutQuorum, volumesWithoutQuorum } from './lost-quorum.ts'
-import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
+import {
+  incompatibleMigrationTargets,
+  liveMigrationTarget,
+  whyNotLiveMigratable,
+} from './migratability.ts'
 import { relayRemark } from './migration-relay.ts'
 import { hasGuest, needsPlacement, runsOnAssignedNode } from './phase.ts'
 import {
@@ -199,8 +203,9 @@ function noteOutvoted(draft: Draft, vm: VirtualMachine): void {
   const { node } = vm.status
   const id = assignmentRecordId(node, { kind: 'machine', name })
   const item = draft.get('hostItem', id)
-  if (item) draft.put('hostItem', id, { ...item, isOutvoted: true })
-  const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${failoverDelayMs(draft.state, vm) / 1_000} s`
+  const takeover = { at: draft.stamp.now, delayMs: failoverDelayMs(draft.state, vm) }
+  if (item) draft.put('hostItem', id, { ...item, isOutvoted: true, takeover })
+  const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${takeover.delayMs / 1_000} s`
   draft.event('Warning', 'VirtualMachineOutvoted', `vm/${name}`, message)
 }
 
@@ -328,9 +333,23 @@ export function applyMigrationReport(
     return engine?.phase === 'Running' ? vm : endMigration(draft, vm, 'Failed', 'it has stopped')
   const isThere = engine?.phase === 'Running' && engine.node === targetNode
   const isOff = !hasGuest(vm) && engine?.phase !== 'Failed'
+  if (isOff && wasLive(draft.state, vm)) {
+    const message = `the guest stopped on ${vm.status.node} during its live migration; the VM is now on ${targetNode}`
+    endMigration(draft, vm, 'Failed', message)
+    return placedOnTarget(draft, vm)
+  }
   if (isThere || isOff) return arrived(draft, vm)
   const why = engine && whyFailed(draft.state, vm, engine, before)
   return why === undefined ? vm : endMigration(draft, vm, 'Failed', why)
+}
+
+/** Whether the guest was meant to keep running. It does not if the move is a restart. */
+function wasLive(state: StateView, { meta }: VirtualMachine): boolean {
+  const stored = state.virtualMachines.get(meta.name)
+  // A VM that was still starting had no guest to lose.
+  if (!stored || stored.status.engine?.phase === 'Starting') return false
+
+  return liveMigrationTarget(state, stored) !== undefined
 }
 
 function whyFailed(
@@ -349,10 +368,14 @@ function whyFailed(
 
 /** The VM on its new node. */
 function arrived(draft: Draft, vm: VirtualMachine): VirtualMachine {
-  const { stamp, state } = draft
   const { node: from, targetNode: to } = vm.status
   const remark = relayRemark(draft, vm.meta.name)
   endMigration(draft, vm, 'Succeeded', `moved from ${from} to ${to}${remark}`)
+  return placedOnTarget(draft, vm)
+}
+
+function placedOnTarget({ stamp, state }: Draft, vm: VirtualMachine): VirtualMachine {
+  const to = vm.status.targetNode
   const there = asMigrated(vm)
   const { standbyNode = '' } = placeRunningVm(state, there, to) ?? {}
   const { reserved } = there.status

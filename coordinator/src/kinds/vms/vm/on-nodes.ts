@@ -11,10 +11,9 @@ import { type AssignmentRecord, assignmentRecordId } from '../../common/assignme
 import type { Report, TrackedOnNodes } from '../../common/on-nodes.ts'
 import { isWithheld } from '../../common/vm-holds.ts'
 import { diskCopyOrderOf, recordCopyStatus } from '../../storage/migration/on-nodes.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
-import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
 import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
+import { unattachedVolumes } from './attach-refusal.ts'
 import { shouldGuestRun, vmSpec } from './desired-item.ts'
 import { recordFailoverRevision } from './failover-delay.ts'
 import { recordCpuRefusal, recordGuestCpu } from './guest-cpu.ts'
@@ -25,6 +24,7 @@ import {
   migrationOverrides,
   recordMigrationFailure,
   recordPreviousHolder,
+  takeoverOf,
   vmsAwaitingRelease,
 } from './live-migration.ts'
 import { liveMigrationTarget } from './migratability.ts'
@@ -50,6 +50,7 @@ export const onNodes: TrackedOnNodes<'machine'> = {
       spec: {
         ...vmSpec(state, vm, node),
         ...migrationOverrides(state, vm, node),
+        takeover: takeoverOf(state, name, node),
         diskCopy: diskCopyOrderOf(state, name, node),
       },
     }
@@ -155,11 +156,5 @@ export function volumesToAttach(
 ): readonly string[] {
   const vm = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
   if (!vm || vm.status.node !== node || !shouldGuestRun(vm)) return []
-  return vm.status.disks.flatMap(({ volume }) => {
-    const record = state.volumes.get(volume)
-    if (!record || !isReplicated(record)) return []
-
-    const isAttached = record.status.attachments?.some((one) => one.node === node)
-    return isAttached && !awaitsQuorumOverride(state, record, node) ? [] : volume
-  })
+  return unattachedVolumes(state, vm)
 }

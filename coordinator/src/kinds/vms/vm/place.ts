@@ -24,6 +24,7 @@ import {
 import type { StateView, VmRecord } from '../../../state/index.ts'
 import type { CommandOf, VmPlan } from '../../common/command.ts'
 import { seedFitsOnNode } from '../cloud-init/index.ts'
+import { withAttachRefusal } from './attach-refusal.ts'
 import { ENGINE_CONDITION_TYPES, engineConditions } from './engine-conditions.ts'
 import { whyQemuTooOld } from './layout.ts'
 import { needsPlacement, vmPhase } from './phase.ts'
@@ -199,7 +200,9 @@ export function withDerivedStatus(
   now: number,
 ): VirtualMachine {
   const phase = vmPhase(state, vm)
-  const engine = engineConditions(state, vm, phase)
+  const engine = engineConditions(state, vm, phase).map((one) =>
+    withAttachRefusal(state, vm, one, now),
+  )
   const held = heldCondition(state, vm)
   const found = [placedCondition(vm), compliantCondition(state, vm), ...engine.concat(held ?? [])]
   const told = new Set(found.map(({ type }) => type))

@@ -1,0 +1,68 @@
+/** Explains why a starting VM does not get its volumes. Its node only knows that it is waiting. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Condition, VirtualMachine } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { decideAttachVolume, isReplicated } from '../../storage/volume/attach.ts'
+import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
+import { LIBVIRT } from './libvirt.ts'
+
+type Found = Omit<Condition, 'lastTransitionAt'>
+
+/** The VM's replicated volumes that have yet to be attached on its node. */
+export function unattachedVolumes(state: StateView, { status }: VirtualMachine): readonly string[] {
+  return status.disks.flatMap(({ volume }) => {
+    const record = state.volumes.get(volume)
+    if (!record || !isReplicated(record)) return []
+
+    const isAttached = record.status.attachments?.some((one) => one.node === status.node)
+    return isAttached && !awaitsQuorumOverride(state, record, status.node) ? [] : volume
+  })
+}
+
+/** Puts the refusal into a Ready condition that only says Starting. Others are unchanged. */
+export function withAttachRefusal(
+  state: StateView,
+  vm: VirtualMachine,
+  condition: Found,
+  now: number,
+): Found {
+  const { engine, node } = vm.status
+  if (condition.reason !== 'Starting' || engine?.name !== LIBVIRT) return condition
+
+  // A placement that is not stored yet would be refused in favor of the VM's previous node.
+  if (state.virtualMachines.get(vm.meta.name)?.status.node !== node) return condition
+
+  for (const volume of unattachedVolumes(state, vm)) {
+    // Waiting for a new volume is part of a normal start.
+    if (!state.volumes.get(volume)!.status.initialized) continue
+
+    const message = whyRefused(state, volume, node, now)
+    if (message !== undefined) return { ...condition, reason: 'AttachRefused', message }
+  }
+  return condition
+}
+
+/** Asks the decision itself, so that no kind of refusal can be left out. */
+function whyRefused(
+  state: StateView,
+  volume: string,
+  node: string,
+  now: number,
+): string | undefined {
+  const stamp = { now, actor: 'controller/carriers', uid: '' }
+
+  try {
+    decideAttachVolume(state, {
+      type: 'AttachVolume',
+      stamp,
+      volume,
+      node,
+      sharedMs: 0,
+      force: false,
+    })
+    return undefined
+  } catch (error) {
+    if (!(error instanceof KeelsonError)) throw error
+    return [error.message, ...error.details].join('; ')
+  }
+}
