@@ -83,7 +83,7 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
   )
   // Without quorum, writes are acknowledged although no peer has them.
   if (hasUnsentWrites && replication?.disk === 'UpToDate' && replication.quorum !== false)
-    return true
+    return explainsWait(world, volume, new RegExp(`keelson .*(${dead.name}|--force)`))
   const wasInUse =
     replication?.role === 'Primary' || attachments?.some(({ node }) => node === dead.name)
   // The node may not have heard of a replica that is joining or leaving.
@@ -96,11 +96,16 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
     voters.length > 2 &&
     voters.every(({ node }) => known.includes(node)) &&
     replicas.some((one) => survivors.includes(one.node) && one.replication?.quorum)
-  return !!wasInUse && !isOutvoted && !dead.isConfirmedOff && explainsWait(world, volume, dead)
+  return (
+    !!wasInUse &&
+    !isOutvoted &&
+    !dead.isConfirmedOff &&
+    explainsWait(world, volume, new RegExp(`confirm-off ${dead.name}`))
+  )
 }
 
-/** Waiting for a node that may still write is acceptable only if the volume names the remedy. */
-function explainsWait(world: World, { meta, status }: Volume, dead: DeadNode): boolean {
+/** Waiting for a node that may write or have written is acceptable only if the volume names the remedy. */
+function explainsWait(world: World, { meta, status }: Volume, remedy: RegExp): boolean {
   const remedies = world
     .state()!
     .runningOperations()
@@ -108,7 +113,7 @@ function explainsWait(world: World, { meta, status }: Volume, dead: DeadNode): b
     .map(({ waiting }) => waiting?.remedy ?? '')
 
   const texts = [...remedies, ...status.conditions.map(({ message }) => message)]
-  return texts.some((text) => text.includes(`confirm-off ${dead.name}`))
+  return texts.some((text) => remedy.test(text))
 }
 
 function upToDateNodes({ hosts }: World, volume: Volume): string[] {

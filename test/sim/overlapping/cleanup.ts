@@ -1,6 +1,10 @@
 /** The work that is left to clients and to the administrator once no further faults occur. */
+
+import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
 import { nodeLossImpact } from '../../../coordinator/src/kinds/cluster/node/remove-lost.ts'
 import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
+import { ACTOR } from '../admin.ts'
+import { endShutdown } from './faults.ts'
 import type { Run } from './run.ts'
 
 /** Completes the downloads and uploads that their operations wait for. */
@@ -26,6 +30,20 @@ export async function releaseVolumes({ admin, volumes, world }: Run): Promise<vo
   for (const { waiting } of world.state()?.runningOperations() ?? []) {
     const name = waiting?.remedy?.match(/^keelson vm move (\S+)$/)?.[1]
     if (name) await admin.send('MoveVirtualMachine', { name, toNode: '' })
+  }
+}
+
+/** A backup can be from a shutdown, and a restore halts the VMs that it does not find running. */
+export async function startRestoredVms(run: Run): Promise<void> {
+  await endShutdown(run)
+
+  for (const name of run.restoredVms ?? []) {
+    if (run.world.state()?.virtualMachines.get(name)?.spec.runPolicy !== 'Halted') continue
+
+    const update = { name, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
+    await run.admin.sendCommand((admission) =>
+      updateVirtualMachineCommand(admission, ACTOR, { ...update, runPolicy: 'Always' }),
+    )
   }
 }
 

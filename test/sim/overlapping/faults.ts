@@ -5,6 +5,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { ACTOR } from '../admin.ts'
 import { TOKEN_HASH } from '../host.ts'
 import { all, type Repair } from '../injector.ts'
+import { describesStorageOf } from './restored.ts'
 import { pause, pick, type Run } from './run.ts'
 
 /** Begins a fault, and returns its repair unless it is permanent. */
@@ -141,7 +142,7 @@ async function shutDown(run: Run, late: string): Promise<Repair> {
 }
 
 /** Runs `cluster start`, without the nodes that are missing. */
-async function endShutdown({ admin, world }: Run): Promise<void> {
+export async function endShutdown({ admin, world }: Run): Promise<void> {
   await admin.sendCommand((admission) => {
     const connectedNodes = world.hosts.filter((host) => host.isConnected()).map(({ name }) => name)
     const nodes = world.state()!.nodes.sortedIds()
@@ -159,5 +160,6 @@ async function restore(run: Run): Promise<undefined> {
   await pause(run, 60_000)
   if (!world.state() || run.wasRestored) return
   run.wasRestored = true
+  run.restoredVms = run.vms.filter((vm) => describesStorageOf(vm, backup, world.disk))
   faults.restore(backup)
 }

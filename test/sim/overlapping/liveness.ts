@@ -14,7 +14,7 @@ import { copiesOf } from '../safety.ts'
 import type { Run } from './run.ts'
 
 /** Each VM whose disks are usable without the broken node must run, and no status may lie. */
-export function checkMajority(run: Run, broken: string): string[] {
+export function checkMajority(run: Run, broken: string, { mayAwaitProof = false } = {}): string[] {
   const state = run.world.state()
   if (!state) return ['no coordinator serves']
 
@@ -27,7 +27,7 @@ export function checkMajority(run: Run, broken: string): string[] {
     const canRun = disks.every(({ volume }) =>
       hasQuorumWithout(run, state.volumes.get(volume), broken),
     )
-    return canRun && !awaitsEvidence(state, vm, broken)
+    return canRun && !(mayAwaitProof && awaitsEvidence(state, vm, broken))
       ? `no failover: with only ${broken} broken, ${describeVm(vm)}`
       : []
   })
@@ -35,15 +35,15 @@ export function checkMajority(run: Run, broken: string): string[] {
 
 /**
  * Replicas can have every write without anyone being able to prove it. Waiting is then correct,
- * provided that the VM's status gives this reason.
+ * provided that the VM's status gives this reason and a remedy.
  */
 function awaitsEvidence(state: StateView, { status }: VirtualMachine, broken: string): boolean {
   const isUnproven = status.disks.some(({ volume }) =>
     dataReplicas(state.volumes.get(volume)!).every((one) => one.node === broken || !isCurrent(one)),
   )
-  return (
-    isUnproven && status.conditions.some(({ message }) => /may lack|may have writes/.test(message))
-  )
+  const explanation =
+    /(may lack|may have writes|may be outdated).*(keelson|bring|reconnect|restore|resync)/
+  return isUnproven && status.conditions.some(({ message }) => explanation.test(message))
 }
 
 /** Asks the kernels, because the coordinator's opinion is what is being tested. */
@@ -84,6 +84,15 @@ export function checkRepaired(run: Run): string[] {
       ),
     ...checkMoments(run.world),
   ]
+}
+
+/** After a restore, each VM whose storage has not changed since the backup must write. */
+export function checkRestored(run: Run): string[] {
+  if (!run.world.state()) return ['no coordinator serves']
+
+  return idleVms(run)
+    .filter(({ meta }) => run.restoredVms?.includes(meta.name))
+    .map((vm) => `VM down after the restore: ${describeVm(vm)}`)
 }
 
 function checkVolume({ host, world }: Run, volume: Volume): string[] {

@@ -14,6 +14,8 @@ export interface Run extends Cluster {
   /** Does not wait for the cluster to recover. */
   readonly isSafetyOnly: boolean
   wasRestored?: boolean
+  /** The VMs whose storage the restored cluster state describes correctly. */
+  restoredVms?: readonly string[]
   destroyedNode?: string
   newName(prefix: string): string
 }

@@ -3,9 +3,15 @@ import { seededRng } from '@keelson/shared/runtime'
 import { startCluster } from '../cluster.ts'
 import type { Repair } from '../injector.ts'
 import type { Verdict } from '../simulate.ts'
-import { deleteDestroyedNode, deleteVolumes, finishTransfers, releaseVolumes } from './cleanup.ts'
+import {
+  deleteDestroyedNode,
+  deleteVolumes,
+  finishTransfers,
+  releaseVolumes,
+  startRestoredVms,
+} from './cleanup.ts'
 import { FAULTS } from './faults.ts'
-import { checkMajority, checkRepaired } from './liveness.ts'
+import { checkMajority, checkRepaired, checkRestored } from './liveness.ts'
 import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
 import { anyNode, drawSubset, type Mix, pause, pick, type Run, repeat } from './run.ts'
 
@@ -83,11 +89,17 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
 
   // One node keeps its faults and gets another, which parts it from its peers.
   const broken = run.destroyedNode ?? run.guestsOf(pick(rng, run.vms))[0] ?? busyNode(run)
-  pick(rng, [faults.powerOff, faults.isolate, faults.cutReplication])(broken)
+  const breakNode = pick(rng, [faults.powerOff, faults.isolate, faults.cutReplication])
+  breakNode(broken)
   faults.repair((nodes) => !nodes.includes(broken))
   world.note(`only ${broken} stays broken`)
-  await expectEventually(run, async () => checkMajority(run, broken))
+
+  // A restored cluster starts no VM until every node has reported.
+  if (run.wasRestored) await clock.run(FAILOVER_MS)
+  else await expectEventually(run, async () => checkMajority(run, broken, { mayAwaitProof: true }))
   if (problems.size > 0) return
+  const awaitedProof =
+    !run.wasRestored && !run.isSafetyOnly && checkMajority(run, broken).length > 0
 
   faults.repair()
   world.note('everything is repaired')
@@ -95,8 +107,17 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
   const lost = run.destroyedNode ? await complete(deleteDestroyedNode(run, broken)) : []
   await expectEventually(run, async () => {
     await Promise.all([finishTransfers(run), releaseVolumes(run), deleteVolumes(run, lost)])
-    return checkRepaired(run)
+    if (!run.wasRestored) return checkRepaired(run)
+
+    await startRestoredVms(run)
+    return checkRestored(run)
   })
+  if (problems.size > 0 || !awaitedProof || run.destroyedNode) return
+
+  // Only overlapping faults excuse a wait for proof, so the same fault alone must not cause one.
+  breakNode(broken)
+  world.note(`${broken} breaks again`)
+  await expectEventually(run, async () => checkMajority(run, broken))
 }
 
 async function createWorkloads(run: Run): Promise<void> {
@@ -186,8 +207,7 @@ function busyNode(run: Run): string {
 /** Runs until the check has passed for a while. Otherwise reports what it found last. */
 async function expectEventually(run: Run, check: () => Promise<string[]>): Promise<void> {
   const { clock, problems, report } = run.world
-  // What changed after a backup needs manual repair, so a restored cluster only has to be safe.
-  if (run.wasRestored || run.isSafetyOnly) return clock.run(FAILOVER_MS)
+  if (run.isSafetyOnly) return clock.run(FAILOVER_MS)
 
   const deadline = clock.now() + RECOVERY_MS
   for (let failedAt = clock.now(); clock.now() < failedAt + STABLE_MS && problems.size === 0; ) {
