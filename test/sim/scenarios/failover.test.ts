@@ -122,3 +122,34 @@ it('says why the volume of a starting VM cannot be attached', () =>
     await until(() => ready()?.reason === 'AttachRefused')
     expect(ready()?.message).toMatch(/may be outdated.*keelson volume attach web-root .* --force/)
   }))
+
+it('does not promote a fenced node that boots without its peer or a coordinator', () =>
+  runScenario({ drbd: 8 }, async ({ createVolume, faults, host, run, wait }) => {
+    const attach = { volume: 'data', sharedMs: 0, force: false }
+    await createVolume('data', { replicas: 2, nodes: ['n1', 'n2'] })
+    await run('AttachVolume', { ...attach, node: 'n1' })
+    await wait(4_000)
+
+    const powerOn = faults.powerOff('n1')
+    await wait(10_000)
+    await run('ConfirmNodeOff', { node: 'n1', why: 'powered off' })
+    await run('AttachVolume', { ...attach, node: 'n2' })
+
+    faults.isolate('n1')
+    powerOn()
+    await wait(10_000)
+    expect(host('n1').replicated.list()[0]?.role).toBe('Secondary')
+  }))
+
+it('starts a VM elsewhere if its replica leaves before it is attached', () =>
+  runScenario({ drbd: 8 }, async ({ createVm, isWriting, run, state, until }) => {
+    const home = await createVm('web', 2)
+
+    // A shutdown releases the volume, but keeps the VM's placement.
+    await run('ShutDownCluster', { force: true })
+    await until(() => !state().volumes.get('web-root')!.status.writers)
+    await run('RemoveReplica', { volume: 'web-root', node: home })
+    await run('StartCluster', { connectedNodes: ['n1', 'n2', 'n3'], withoutNodes: [] })
+
+    await until(() => isWriting('web'))
+  }))

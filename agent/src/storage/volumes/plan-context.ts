@@ -38,6 +38,8 @@ export interface StorageItemPlan<T> {
 /** What the parts of a plan are made from. */
 export interface PlanContext {
   readonly desired: DesiredState
+  /** No coordinator vouches for the desired state, which may be out of date. */
+  readonly isUnconfirmed?: boolean | undefined
   readonly view: NodeStorageView
   readonly abilities: StorageCapabilities
   /** Undefined where the agent drives no DRBD. */

@@ -9,7 +9,7 @@ import type {
   PeerState,
   ReplicationState,
 } from '@keelson/shared/model'
-import { formatSize, isThin } from '@keelson/shared/model'
+import { formatSize, isLinked, isThin } from '@keelson/shared/model'
 import type { ResourceConfig, ResourceState } from '../drbd/index.ts'
 import type { VolumeState } from '../pools/driver.ts'
 import {
@@ -149,6 +149,8 @@ function resourceConfig(
   const { drbdMinor: minor = 0, drbdNodeId: nodeId = 0, drbdPort: port = 0 } = wanted
   const { provisioned, replication, sizeBytes, volume: name, volumeUid: uid } = wanted
   const isBlank = !provisioned && readsAsZeros(context, wanted)
+  // Only a primary can create the file system; no consumer may use the volume before that.
+  const primary = (formats || replication.primary) && mayBePrimary(context, wanted)
   return {
     uid,
     name,
@@ -162,9 +164,22 @@ function resourceConfig(
     ...(isBlank && { blankBytes: backing?.sizeBytes }),
     ...(!provisioned && { snapshotBytes: snapshotBytesOf(context, wanted) }),
     provisioned,
-    // Only a primary can create the file system; no consumer may use the volume before that.
-    replication: formats ? { ...replication, primary: true } : replication,
+    replication: primary === replication.primary ? replication : { ...replication, primary },
   }
+}
+
+/**
+ * While this node was off, it may have been fenced and the volume attached elsewhere. Unless quorum
+ * guards against that, a promotion needs a coordinator, or a connection to every data replica.
+ */
+function mayBePrimary(context: PlanContext, { replication, volumeUid }: Replicated): boolean {
+  if (!context.isUnconfirmed || replication.quorum) return true
+
+  const state = context.replication?.list()?.get(volumeUid)
+  if (state?.role === 'Primary') return true
+
+  const linked = state?.peers.filter(isLinked).map(({ node }) => node) ?? []
+  return replication.peers.every(({ node, role }) => role !== 'Diskful' || linked.includes(node))
 }
 
 /** Whether its backing device begins as zeros; an older agent did not zero thick LVM ones. */

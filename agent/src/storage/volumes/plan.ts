@@ -43,7 +43,7 @@ export interface StoragePlan {
 }
 
 /** Planner inputs other than the desired state and the pools. */
-export interface PlanInputs {
+export interface PlanInputs extends Pick<PlanContext, 'isUnconfirmed'> {
   /** Uids of pools whose trash is to be looked at. */
   readonly reclaimDue?: ReadonlySet<string>
   readonly replication?: ReplicationView | undefined
@@ -78,6 +78,7 @@ export function planStorage(
   )
   const context: PlanContext = {
     desired,
+    isUnconfirmed: inputs.isUnconfirmed,
     view,
     abilities,
     replication: replication && listedOnce(replication),

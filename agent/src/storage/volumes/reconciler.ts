@@ -215,6 +215,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     const outgoing = desired.transfers?.filter(({ source }) => source.node === desired.node)
     if (!isStopped) options.transfers?.serve(outgoing ?? [], transferSource)
     const planned = planStorage(desired, survey.view(), abilities, {
+      isUnconfirmed: !isOfferCurrent,
       reclaimDue: reclaimDue(desired),
       atRest,
       filesystems,

@@ -8,6 +8,13 @@ import { LIBVIRT } from './libvirt.ts'
 
 type Found = Omit<Condition, 'lastTransitionAt'>
 
+const REASON = 'AttachRefused'
+
+/** Whether the VM's stored Ready condition gives a refusal. */
+export function showsAttachRefusal({ status }: VirtualMachine): boolean {
+  return status.conditions.some(({ reason }) => reason === REASON)
+}
+
 /** The VM's replicated volumes that have yet to be attached on its node. */
 export function unattachedVolumes(state: StateView, { status }: VirtualMachine): readonly string[] {
   return status.disks.flatMap(({ volume }) => {
@@ -37,7 +44,7 @@ export function withAttachRefusal(
     if (!state.volumes.get(volume)!.status.initialized) continue
 
     const message = whyRefused(state, volume, node, now)
-    if (message !== undefined) return { ...condition, reason: 'AttachRefused', message }
+    if (message !== undefined) return { ...condition, reason: REASON, message }
   }
   return condition
 }

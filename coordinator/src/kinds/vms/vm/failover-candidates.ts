@@ -2,9 +2,11 @@
 import type { Node, VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
+import { showsAttachRefusal } from './attach-refusal.ts'
 import { canRestartBesideQuorum, showsNoQuorum } from './lost-quorum.ts'
 import { needsPlacement } from './phase.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
+import { nodesForStrandedVm } from './stranded.ts'
 
 /**
  * VMs to restart elsewhere, highest priority first: their node is confirmed off, or was removed
@@ -19,15 +21,17 @@ export function vmsNeedingFailover(state: StateView): readonly string[] {
   return movable([...hostless(state.virtualMachines), ...onOffNodes])
 }
 
-/** VMs that fail over if their node stays without quorum, in the same order. */
+/** VMs that fail over if their node stays without quorum or usable data, in the same order. */
 export function vmsWithoutQuorum(state: StateView): readonly string[] {
   const { virtualMachines } = state
   return movable([
     ...unknown(virtualMachines).filter((vm) => mayMove(vm) && !whyNoQuorumFailover(state, vm)),
     ...frozen(virtualMachines).filter((vm) => canRestartBesideQuorum(state, vm)),
+    ...refused(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
   ])
 }
 
+const refused = createSelection(showsAttachRefusal)
 const frozen = createSelection(showsNoQuorum)
 const off = createSelection((node: Node) => currentOffConfirmation(node) !== undefined)
 const hostless = createSelection(({ status }: VirtualMachine) => status.node === '')

@@ -5,7 +5,7 @@
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { EngineReport, PlacementReport, VirtualMachine } from '@keelson/shared/model'
+import type { PlacementReport, VirtualMachine } from '@keelson/shared/model'
 import {
   endOperation,
   requireNoConflict,
@@ -20,7 +20,6 @@ import {
   currentOffConfirmation,
   findNode,
   findVm,
-  isOnline,
   refuseStillDeleting,
 } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
@@ -36,22 +35,12 @@ import {
   withoutLocalDisks,
 } from './local-disks.ts'
 import { canRestartBesideQuorum, nodesWithoutQuorum, volumesWithoutQuorum } from './lost-quorum.ts'
-import {
-  incompatibleMigrationTargets,
-  liveMigrationTarget,
-  whyNotLiveMigratable,
-} from './migratability.ts'
-import { relayRemark } from './migration-relay.ts'
-import { hasGuest, needsPlacement, runsOnAssignedNode } from './phase.ts'
-import {
-  placeExistingVm,
-  placeRunningVm,
-  refuseVm,
-  withDerivedStatus,
-  withPlacement,
-} from './place.ts'
+import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
+import { needsPlacement, runsOnAssignedNode } from './phase.ts'
+import { placeExistingVm, refuseVm, withDerivedStatus, withPlacement } from './place.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
 import { reservationWithGuest } from './reservation.ts'
+import { nodesForStrandedVm } from './stranded.ts'
 
 /** Moves a VM, or has its engine do it; the one under way if it goes there already. */
 export function decideMoveVirtualMachine(
@@ -86,7 +75,12 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
 
   if (canRestartBesideQuorum(state, vm)) {
     if (!allowRestart && !asked.isOutvoted) refuseLive(name, `: it has no quorum on ${node}`)
-    return restartBesideQuorum(draft, vm, asked)
+    return restartElsewhere(draft, vm, asked, nodesWithoutQuorum(state, vm), 'quorum')
+  }
+  const usable = nodesForStrandedVm(state, vm)
+  if (asked.isOutvoted && usable.length > 0) {
+    const others = state.nodes.sortedIds().filter((one) => !usable.includes(one))
+    return restartElsewhere(draft, vm, asked, others, 'usable replica')
   }
   // A failover that is no longer needed must not turn into a live migration.
   if (asked.isOutvoted && !isEnded) refuseVm(name, `does not need to fail over from ${node}`)
@@ -127,13 +121,18 @@ interface StartedMigration {
   readonly notes?: readonly string[]
 }
 
-/** Moves a VM off an online node without quorum. That node kills the guest, then releases it. */
-function restartBesideQuorum(draft: Draft, vm: VirtualMachine, asked: Asked): StartedMigration {
+/** Moves a VM off an online node where it cannot write. That node kills it, then releases it. */
+function restartElsewhere(
+  draft: Draft,
+  vm: VirtualMachine,
+  asked: Asked,
+  excludedNodes: readonly string[],
+  missing: string,
+): StartedMigration {
   const { dryRun = false, name, toNode } = asked
   const { stamp, state } = draft
   const { node } = vm.status
 
-  const excludedNodes = nodesWithoutQuorum(state, vm)
   const limits = { excludedNodes, isFailover: true, ...(toNode !== '' && { nodes: [toNode] }) }
   const placement = placeExistingVm(state, vm, limits, dryRun)
   if (placement.node === '') throw notPlaceable(placement.report)
@@ -143,7 +142,12 @@ function restartBesideQuorum(draft: Draft, vm: VirtualMachine, asked: Asked): St
 
   const way = `from ${node} to ${placement.node}`
   draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
-  draft.event('Warning', 'VirtualMachineFailover', `vm/${name}`, `${way}: ${node} has no quorum`)
+  draft.event(
+    'Warning',
+    'VirtualMachineFailover',
+    `vm/${name}`,
+    `${way}: ${node} has no ${missing}`,
+  )
   draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
   return { report: recordVmPlacementWarnings(draft, vm, placement) }
 }
@@ -316,70 +320,6 @@ export function endMigration(
 export function withoutTarget({ diskMoves: _moves, ...vm }: VmRecord): VirtualMachine {
   const { targetReserved: _, ...status } = vm.status
   return { ...vm, status: { ...status, targetNode: '' } }
-}
-
-/**
- * Updates a migration from the engine's latest report. A guest that has stopped meanwhile starts on
- * the target.
- */
-export function applyMigrationReport(
-  draft: Draft,
-  vm: VmRecord,
-  before: EngineReport | undefined,
-): VirtualMachine {
-  const { engine, targetNode } = vm.status
-  if (targetNode === '') return vm
-  if (vm.diskMoves)
-    return engine?.phase === 'Running' ? vm : endMigration(draft, vm, 'Failed', 'it has stopped')
-  const isThere = engine?.phase === 'Running' && engine.node === targetNode
-  const isOff = !hasGuest(vm) && engine?.phase !== 'Failed'
-  if (isOff && wasLive(draft.state, vm)) {
-    const message = `the guest stopped on ${vm.status.node} during its live migration; the VM is now on ${targetNode}`
-    endMigration(draft, vm, 'Failed', message)
-    return placedOnTarget(draft, vm)
-  }
-  if (isThere || isOff) return arrived(draft, vm)
-  const why = engine && whyFailed(draft.state, vm, engine, before)
-  return why === undefined ? vm : endMigration(draft, vm, 'Failed', why)
-}
-
-/** Whether the guest was meant to keep running. It does not if the move is a restart. */
-function wasLive(state: StateView, { meta }: VirtualMachine): boolean {
-  const stored = state.virtualMachines.get(meta.name)
-  // A VM that was still starting had no guest to lose.
-  if (!stored || stored.status.engine?.phase === 'Starting') return false
-
-  return liveMigrationTarget(state, stored) !== undefined
-}
-
-function whyFailed(
-  state: StateView,
-  { status }: VirtualMachine,
-  { message, node, phase }: EngineReport,
-  before: EngineReport | undefined,
-): string | undefined {
-  if (phase === 'Failed') return message || 'its guest has shut down'
-  if (phase !== 'Running') return undefined
-  if (node !== status.node) return isOnline(state, node) ? `it runs on ${node}` : undefined
-  // What was said before the move began is not about the move.
-  const isNew = before?.phase === 'Migrating' || before?.message !== message
-  return isNew && message !== '' ? message : undefined
-}
-
-/** The VM on its new node. */
-function arrived(draft: Draft, vm: VirtualMachine): VirtualMachine {
-  const { node: from, targetNode: to } = vm.status
-  const remark = relayRemark(draft, vm.meta.name)
-  endMigration(draft, vm, 'Succeeded', `moved from ${from} to ${to}${remark}`)
-  return placedOnTarget(draft, vm)
-}
-
-function placedOnTarget({ stamp, state }: Draft, vm: VirtualMachine): VirtualMachine {
-  const to = vm.status.targetNode
-  const there = asMigrated(vm)
-  const { standbyNode = '' } = placeRunningVm(state, there, to) ?? {}
-  const { reserved } = there.status
-  return withPlacement(state, there, { node: to, reserved, standbyNode }, stamp.now)
 }
 
 /** A migrating VM with its reservation on the target; other VMs are unchanged. */
