@@ -153,3 +153,17 @@ it('starts a VM elsewhere if its replica leaves before it is attached', () =>
 
     await until(() => isWriting('web'))
   }))
+
+it.each([1, 2, 3])('restarts a VM whose node returns after its replica was rebuilt (%d)', (seed) =>
+  runScenario({ nodes: 4, seed }, async (scenario) => {
+    const { createVm, faults, isWriting, state, until } = scenario
+    const home = await createVm('web', 3)
+    const reconnect = faults.isolate(home)
+
+    const replicas = () => state().volumes.get('web-root')!.status.replicas
+    await until(() => replicas().some(({ phase }) => phase === 'Deleting'))
+    faults.slowPool(home, 2_000)
+    reconnect()
+    await until(() => isWriting('web'))
+  }),
+)

@@ -15,7 +15,7 @@ export function volumeAccessByName(
   observed: ReadonlyMap<string, ObservedReplica>,
 ): ReadonlyMap<string, LocalVolumeAccess> {
   const present = desired?.replicas.filter(({ intent }) => intent === 'Present') ?? []
-  return new Map(
+  const access = new Map<string, LocalVolumeAccess>(
     present.map((wanted) => {
       const seen = observed.get(wanted.volumeUid)
       const isUsable = wanted.replication
@@ -30,6 +30,19 @@ export function volumeAccessByName(
       return [wanted.volume, { consent, isUsable, isSecondary, needsQuorum, sizeBytes }]
     }),
   )
+
+  // A replica that was replaced while this node was away is stale, but can still be Primary.
+  for (const { drbdNodeId, volume } of desired?.replicas ?? []) {
+    if (drbdNodeId !== undefined && !access.has(volume)) access.set(volume, BEING_REMOVED)
+  }
+  return access
+}
+
+const BEING_REMOVED: LocalVolumeAccess = {
+  consent: 'Given',
+  isUsable: false,
+  isSecondary: true,
+  sizeBytes: 0,
 }
 
 function consentOf(
