@@ -3,7 +3,7 @@
  * to.
  */
 import type { ResourceName } from '@keelson/shared/contract'
-import { tenantAncestry } from '@keelson/shared/model'
+import { RESOURCE_NOUNS, SPEC_REFERENCES, tenantAncestry } from '@keelson/shared/model'
 import { isGroup } from './compare.ts'
 import { localSubject, type Plan } from './plan.ts'
 
@@ -32,30 +32,12 @@ const STAGES: readonly (readonly ResourceName[])[] = [
   ['NotificationTarget'],
 ]
 
-/** Fields of a spec that name another resource, with its noun. */
-const REFERENCES: Partial<Record<ResourceName, Readonly<Record<string, string>>>> = {
-  FloatingIp: { network: 'network', virtualMachine: 'vm' },
-  HardwareProfile: { extends: 'profile' },
-  Image: { volume: 'volume' },
-  LoadBalancer: { router: 'router', network: 'network' },
-  Node: { profile: 'profile' },
-  Router: {
-    networks: 'network',
-    'exit.network': 'network',
-    'exit.floatingAddresses.virtualMachine': 'vm',
-  },
-  Schedule: { sourceTenants: 'tenant', target: 'backup-target' },
-  SecurityGroup: { 'rules.groups': 'security-group' },
-  Snapshot: { volume: 'volume' },
-  Tenant: { allowedStorageClasses: 'class' },
-  VirtualMachine: {
-    'disks.volume': 'volume',
-    'disks.newVolume.spec.image': 'image',
-    'disks.newVolume.spec.storageClass': 'class',
-    'interfaces.network': 'network',
-  },
-  VmSnapshot: { virtualMachine: 'vm' },
-  Volume: { image: 'image', sourceSnapshot: 'snapshot', storageClass: 'class' },
+type References = Readonly<Record<string, keyof typeof RESOURCE_NOUNS>>
+
+/** A hardware profile's spec is a Struct, whose fields cannot have options. */
+const REFERENCES: Partial<Record<ResourceName, References>> = {
+  ...SPEC_REFERENCES,
+  HardwareProfile: { extends: 'HardwareProfile' },
 }
 
 /** Fields that claim a number or address, which an automatic choice must not take first. */
@@ -92,7 +74,9 @@ export function referencedResources({
   return [
     ...(madeWith ? [madeWith] : []),
     ...(owner ? tenantAncestry(owner) : []).map((name) => `tenant/${name}`),
-    ...fields.flatMap(([path, noun]) => valuesAt(spec, path).map((name) => `${noun}/${name}`)),
+    ...fields.flatMap(([path, type]) =>
+      valuesAt(spec, path).map((name) => `${RESOURCE_NOUNS[type]}/${name}`),
+    ),
     ...affinities.flatMap((rule) => {
       const noun = String(rule.target).includes('VOLUME') ? 'volume' : 'vm'
       return valuesAt(rule, 'names').map((name) => `${noun}/${name}`)

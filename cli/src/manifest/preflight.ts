@@ -2,8 +2,10 @@
  * Has the coordinator validate all API calls planned from manifests before any is made, and
  * reorders those that must wait for others.
  */
+
 import { PlacementReport, type RefusedCall, ResourceServiceService } from '@keelson/shared/api'
 import { CODES, type Code, isCode, KeelsonError, type Reason } from '@keelson/shared/errors'
+import { MAX_ITEMS } from '@keelson/shared/model'
 import type { Session } from '../verb/index.ts'
 import { inFile } from './read.ts'
 import { sendStep } from './send.ts'
@@ -24,7 +26,7 @@ interface Refusal {
 }
 
 /** Limits of one CheckChanges call. */
-const MAX_CALLS = 5_000
+const MAX_CALLS = MAX_ITEMS.CheckChangesRequest.calls
 const MAX_JSON_BYTES = 2 * 1024 ** 2
 
 /**

@@ -4,7 +4,7 @@
  */
 import type { Codec } from '@keelson/shared/codec'
 import type { MessageOf, ResourceName } from '@keelson/shared/contract'
-import type { HardwareReadings, ObjectMeta } from '@keelson/shared/model'
+import { type HardwareReadings, type ObjectMeta, RESOURCE_NOUNS } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
 import type { Command, CommandOf, Decision } from './common/command.ts'
 import type { OnNodes } from './common/on-nodes.ts'
@@ -108,9 +108,10 @@ export interface SpecInput<Message, Spec> {
 // biome-ignore lint/suspicious/noExplicitAny: each has types of its own.
 export type AnyResource = Resource<any, any>
 
-/** The same value: the compiler holds it to the contract and the store. */
-export function defineResource<R extends ResourceName, K extends RecordKind>(
-  resource: Resource<R, K>,
-): Resource<R, K> {
-  return resource
+/** Adds the noun that the resource's message declares. */
+export function defineResource<
+  R extends ResourceName & keyof typeof RESOURCE_NOUNS,
+  K extends RecordKind,
+>(resource: Omit<Resource<R, K>, 'noun'>): Resource<R, K> {
+  return { ...resource, noun: RESOURCE_NOUNS[resource.message] }
 }

@@ -2,11 +2,8 @@
 import { contractOf } from '@keelson/shared/contract'
 import { suggestion } from '@keelson/shared/errors'
 import { type DescMessage, typeOf } from '@keelson/shared/fields'
-import { type AnyResource, checkLength, refuseField } from '../../kinds/index.ts'
+import { type AnyResource, refuseField } from '../../kinds/index.ts'
 import type { Message } from '../tenancy/index.ts'
-
-const MAX_PATHS = 256
-const MAX_PATH_LENGTH = 200
 
 /** The record's spec in its API form, with the values of `patch` at `paths`. */
 export function applyUpdateMask(
@@ -16,7 +13,6 @@ export function applyUpdateMask(
   patch: Message | undefined,
 ): Message {
   if (paths.length === 0) refuseField('update_mask', 'must name at least one field')
-  checkLength('update_mask', paths, MAX_PATHS)
   const { message } = contractOf(resource.message)
   const type = typeOf(`keelson.v1.${resource.message}`).field.spec!.message!
   const toJson = (spec: unknown): unknown => (message.toJSON({ spec }) as Message).spec
@@ -28,8 +24,6 @@ export function applyUpdateMask(
 
 /** The JSON keys of a path such as "compute.memory_bytes", which may start with "spec.". */
 function parsePath(spec: DescMessage, path: string): readonly string[] {
-  if (path.length > MAX_PATH_LENGTH)
-    refuseField('update_mask', `a path has more than ${MAX_PATH_LENGTH} characters`)
   const steps = path.replace(/^spec\./, '').split('.')
   // A hardware profile has no message of its own, and is validated after the merge.
   if (spec.typeName === 'google.protobuf.Struct') return steps

@@ -3,14 +3,14 @@ import type { PlacementServiceService } from '@keelson/shared/api'
 import { flavorCapacityCodec, flavorCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { checkLabelKey, RACK_LABEL } from '@keelson/shared/model'
+import { checkLabelKey, MAX_ITEMS, RACK_LABEL } from '@keelson/shared/model'
 import type { RunPlacementQuery } from '../../server/placement-worker/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 import { admitFlavor } from './demand.ts'
 
 /** Most flavors in one call. */
-const MOST_FLAVORS = 64
+const MOST_FLAVORS = MAX_ITEMS.GetCapacityRequest.flavors
 
 /** GetCapacity. */
 export function capacityHandlers(

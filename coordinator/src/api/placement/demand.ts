@@ -10,17 +10,10 @@ import {
   admitPlacementRules,
   admitReplicaRules,
   checkCompute,
-  checkLength,
   checkReplicas,
   checkSize,
-  MAX_NEW_VOLUMES,
-  MAX_VM_DISKS,
-  refuseField,
   withFieldPath,
 } from '../../kinds/index.ts'
-
-const MOST_NETWORKS = 32
-const LONGEST_FLAVOR_NAME = 253
 
 /** A volume that could be made, in whole blocks; INVALID_ARGUMENT with the field's path. */
 export function admitVolumeDemand(demand: VolumeDemand, path: string): VolumeDemand {
@@ -41,10 +34,6 @@ export function admitVolumeDemand(demand: VolumeDemand, path: string): VolumeDem
 export function admitVmDemand(demand: VirtualMachineDemand, path: string): VirtualMachineDemand {
   const { compute, networkReservations = [], networks, newVolumes, rules, tenant, volumes } = demand
   checkCompute(compute, `${path}.compute`)
-  checkLength(`${path}.networks`, networks, MOST_NETWORKS)
-  checkLength(`${path}.network_reservations`, networkReservations, MOST_NETWORKS)
-  checkLength(`${path}.volumes`, volumes, MAX_VM_DISKS)
-  checkLength(`${path}.new_volumes`, newVolumes, MAX_NEW_VOLUMES)
   for (const [index, name] of networks.entries())
     withFieldPath(`${path}.networks[${index}]`, () => checkScopedName('network', name))
   for (const [index, { network }] of networkReservations.entries())
@@ -65,11 +54,6 @@ export function admitVmDemand(demand: VirtualMachineDemand, path: string): Virtu
 
 /** A flavor of what could be made; INVALID_ARGUMENT with the field's path. */
 export function admitFlavor({ demand, name }: Flavor, path: string): Flavor {
-  if (name.length > LONGEST_FLAVOR_NAME)
-    refuseField(
-      `${path}.name`,
-      `${name.length} characters, at most ${LONGEST_FLAVOR_NAME} are possible`,
-    )
   return {
     name,
     demand:

@@ -106,7 +106,6 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
     ]),
     ['a network that is no name', { networks: ['a b'] }, 'networks[0]'],
     ['a volume that is no name', { volumes: ['x'.repeat(64)] }, 'volumes[0]'],
-    ['17 new volumes', { newVolumes: Array(17).fill({ sizeBytes: MIB }) }, 'new_volumes: 17'],
     ['a new volume without size', { newVolumes: [{}] }, 'new_volumes[0].size_bytes'],
   ]
   it.each(vms)('a machine with %s', async (_what, demand, path) => {

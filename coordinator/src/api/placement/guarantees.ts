@@ -6,7 +6,7 @@ import type { PlacementServiceService } from '@keelson/shared/api'
 import { guaranteeCheckCodec, guaranteeCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import type { GuaranteeCheck } from '@keelson/shared/model'
+import { type GuaranteeCheck, MAX_ITEMS } from '@keelson/shared/model'
 import { withFailover, withFieldPath } from '../../kinds/index.ts'
 import { checkOneGuarantee } from '../../placement/index.ts'
 import type { RunPlacementQuery } from '../../server/placement-worker/index.ts'
@@ -15,7 +15,7 @@ import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Most guarantees in one call. */
-const MOST_GUARANTEES = 16
+const MOST_GUARANTEES = MAX_ITEMS.VerifyGuaranteesRequest.guarantees
 /** Breaks of a check unless all were asked for. */
 const MOST_BREAKS = 20
 

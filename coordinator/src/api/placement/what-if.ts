@@ -6,6 +6,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
   checkLabelKey,
   checkLabels,
+  MAX_ITEMS,
   type WhatIfResult,
   type WhatIfStep,
 } from '@keelson/shared/model'
@@ -18,7 +19,7 @@ import { admitFlavor } from './demand.ts'
 import { truncateGuaranteeCheck } from './guarantees.ts'
 
 /** Most steps of one play. */
-const MOST_STEPS = 32
+const MOST_STEPS = MAX_ITEMS.WhatIfRequest.steps
 /** Maximum number of nodes that the steps add, and of resources that they place. */
 const MOST_ADDED = 1_000
 const MOST_PLACED = 10_000

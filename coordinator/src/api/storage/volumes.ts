@@ -20,9 +20,6 @@ import { presentCommitted, presentRecord, resourceHandlers } from '../resource.t
 import type { CurrentTerm } from '../term.ts'
 import { refuseInUse, whyVolumeBusy } from '../volume-in-use.ts'
 
-/** Most creations in one batch. */
-const LARGEST_BATCH = 256
-
 /** VolumeService. */
 export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeServiceService> {
   return {
@@ -39,11 +36,6 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
 
     async batchCreateVolumes({ requests }, context) {
       const call = authorizeMutation(current, context)
-      if (requests.length > LARGEST_BATCH)
-        throw new KeelsonError(
-          'INVALID_ARGUMENT',
-          `${requests.length} volumes in one batch, at most ${LARGEST_BATCH} are possible`,
-        )
       const results = requests.map(async (request) => {
         try {
           const command = creation(call, { ...request, omitReport: true })

@@ -5,9 +5,11 @@
 
 import * as api from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
+import { assert } from '@keelson/shared/errors'
+import { FIELD_REFERENCES } from '@keelson/shared/model'
 import {
-  type FieldDeclarations,
   type MethodAccess,
+  type NamedKind,
   OWNED_KINDS,
   type OwnedKind,
   type Reference,
@@ -64,12 +66,51 @@ export function mergeFields<T>(...tables: readonly FieldTable<T>[]): FieldTable<
   return merged
 }
 
-/** The declared text fields of tenant-owned kinds. */
-export const DECLARED_FIELDS: FieldDeclarations = mergeFields(
-  ...[...OWNED_KINDS.values()].flatMap((owned): FieldDeclarations[] => [
-    ...standardMethods(owned)
-      .filter(({ method }) => hasField(method, 'name'))
-      .map(({ method, name }) => ({ [`${method}Request`]: { name } })),
-    owned.fields,
-  ]),
+type Declarations = FieldTable<Reference | 'plain'>
+
+/** Maps each field of a table, and drops those that become undefined. */
+export function mapFields<T, U>(
+  table: FieldTable<T>,
+  map: (value: T, message: string, field: string) => U | undefined,
+): FieldTable<U> {
+  const result: Record<string, Record<string, U>> = {}
+  for (const [message, fields] of Object.entries(table)) {
+    for (const [field, value] of Object.entries(fields)) {
+      const mapped = map(value, message, field)
+      if (mapped !== undefined) result[message] = { ...result[message], [field]: mapped }
+    }
+  }
+  return result
+}
+
+/** The tenant-owned kind in each field's `references` option. */
+const REFERENCED_KINDS = mapFields<string, NamedKind>(
+  FIELD_REFERENCES,
+  (type) => [...OWNED_KINDS.values()].find(({ resource }) => resource.message === type)?.kind,
+)
+
+function accessOf(owned: OwnedKind): Declarations[] {
+  const standard = standardMethods(owned)
+    .filter(({ method }) => hasField(method, 'name'))
+    .map(({ method, name }) => ({ [`${method}Request`]: { name } }))
+
+  const others = mapFields(owned.fields, (access, message, field): Reference | 'plain' => {
+    if (access === 'plain') return access
+
+    const kind = REFERENCED_KINDS[message]?.[field]
+    assert(kind !== undefined, `${message}.${field} must reference a tenant-owned resource type`)
+    return { access, kind }
+  })
+  return [...standard, others]
+}
+
+/** The request fields that tenant-owned kinds open to tenants. A reference alone opens none. */
+export const DECLARED_ACCESS: Declarations = mergeFields(
+  ...[...OWNED_KINDS.values()].flatMap(accessOf),
+)
+
+/** The same with all other references to tenant-owned kinds, such as those in responses. */
+export const DECLARED_FIELDS: Declarations = mergeFields<Reference | 'plain'>(
+  mapFields(REFERENCED_KINDS, (kind): Reference => ({ access: 'see', kind })),
+  DECLARED_ACCESS,
 )

@@ -24,10 +24,11 @@ import {
   withoutSnat,
 } from './conditional-rules.ts'
 import {
-  DECLARED_FIELDS,
+  DECLARED_ACCESS,
   DECLARED_METHODS,
   type FieldTable,
   hasField,
+  mapFields,
   mergeFields,
 } from './declarations.ts'
 import {
@@ -68,9 +69,7 @@ const kubernetes = reserved('cannot act for the Kubernetes layer')
 const VOLUME_COPY = { storageClass: see, replicas: replicaCount, kubernetes }
 
 const DECLARED: FieldRules = mergeFields(
-  ...Object.entries(DECLARED_FIELDS).flatMap(([message, fields]) =>
-    Object.entries(fields).map(([name, field]) => ({ [message]: { [name]: declaredRule(field) } })),
-  ),
+  mapFields(DECLARED_ACCESS, declaredRule),
   ...[...DECLARED_METHODS]
     .filter(([method]) => hasField(method, 'tenant'))
     .map(([method, access]) => ({

@@ -7,6 +7,7 @@ import {
   checkName,
   checkScopedName,
   type GroupRule,
+  MAX_ITEMS,
   NO_RULES,
   type PlacementRules,
   parseSelector,
@@ -14,10 +15,6 @@ import {
   sameData,
   type Toleration,
 } from '@keelson/shared/model'
-
-/** Most entries of a list of names, and of rules of one sort: what is stored has to stay small. */
-const MOST_NAMES = 1000
-const MOST_RULES = 32
 
 /** INVALID_ARGUMENT about a field, by its path in the request. */
 export function refuseField(path: string, problem: string): never {
@@ -48,9 +45,9 @@ export function checkUnique(path: string, texts: readonly string[]): void {
 /** Sorts the lists of names, so that equivalent rules are equal. Raises INVALID_ARGUMENT. */
 export function admitPlacementRules(rules: PlacementRules, path: string): PlacementRules {
   withFieldPath(`${path}.node_selector`, () => parseSelector(rules.nodeSelector))
-  checkLength(`${path}.tolerations`, rules.tolerations, MOST_RULES)
-  checkLength(`${path}.affinities`, rules.affinities, MOST_RULES)
-  checkLength(`${path}.groups`, rules.groups, MOST_RULES)
+  checkLength(`${path}.tolerations`, rules.tolerations, MAX_ITEMS.PlacementRules.tolerations)
+  checkLength(`${path}.affinities`, rules.affinities, MAX_ITEMS.PlacementRules.affinities)
+  checkLength(`${path}.groups`, rules.groups, MAX_ITEMS.PlacementRules.groups)
   for (const [index, toleration] of rules.tolerations.entries())
     checkToleration(toleration, `${path}.tolerations[${index}]`)
   for (const [index, group] of rules.groups.entries()) checkGroup(group, `${path}.groups[${index}]`)
@@ -78,14 +75,14 @@ export function admitReplicaRules(
   rules: readonly ReplicaRule[],
   path: string,
 ): readonly ReplicaRule[] {
-  checkLength(path, rules, MOST_RULES)
+  checkLength(path, rules, MAX_ITEMS.VolumeSpec.replicaRules)
   for (const [index, { failureDomain }] of rules.entries())
     withFieldPath(`${path}[${index}].failure_domain`, () => checkLabelKey(failureDomain))
   return rules
 }
 
 function names(list: readonly string[], kind: string, path: string): readonly string[] {
-  checkLength(path, list, MOST_NAMES)
+  checkLength(path, list, MAX_ITEMS.PlacementRules.nodes)
   const check = kind === 'volume' || kind === 'VM' ? checkScopedName : checkName
   for (const [index, name] of list.entries())
     withFieldPath(`${path}[${index}]`, () => check(kind, name))

@@ -29,9 +29,12 @@ export interface Reference {
   readonly access: 'new' | 'own' | 'use' | 'see' | 'filter'
 }
 
-/** Text fields by message name and field name. A `plain` field needs no check. */
+/**
+ * Access to request fields, by message name and field name. A `plain` field needs no check. Any
+ * other must have the `references` option.
+ */
 export type FieldDeclarations = Readonly<
-  Record<string, Readonly<Record<string, Reference | 'plain'>>>
+  Record<string, Readonly<Record<string, Reference['access'] | 'plain'>>>
 >
 
 /**

@@ -3,6 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabelKey,
   type Guarantee,
+  MAX_ITEMS,
   type PlacementPolicy,
   type RebalanceLimits,
 } from '@keelson/shared/model'
@@ -11,11 +12,11 @@ import { DEFAULT_WEIGHTS } from '../choose/index.ts'
 /** Largest weight of a score part: sums of costs stay exact below it. */
 const LARGEST_WEIGHT = 1_000_000
 /** Most guarantees in one policy: each is proven for every failure domain of its label. */
-const MOST_GUARANTEES = 16
+const MOST_GUARANTEES = MAX_ITEMS.PlacementPolicy.guarantees
 /** Most domains lost at once in one guarantee. */
 const MOST_LOSSES = 16
 /** Most bandwidth windows in one policy. */
-const MOST_WINDOWS = 48
+const MOST_WINDOWS = MAX_ITEMS.RebalanceLimits.windows
 const MINUTES_OF_A_DAY = 24 * 60
 
 /** Checks a policy by itself; raises INVALID_ARGUMENT that names the first thing wrong. */

@@ -13,7 +13,6 @@ const MIN_BYTES_PER_SECOND = 1024
 export const backupTargets = defineResource({
   message: 'BackupTarget',
   kind: 'dataBackupTarget',
-  noun: 'backup-target',
   codec: backupTargetCodec,
   present(target, { isTenant }) {
     if (!isTenant) return target

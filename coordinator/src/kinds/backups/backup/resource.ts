@@ -1,13 +1,12 @@
 /** Defines the API resource and tenancy rules for backups. */
 import { backupCodec } from '@keelson/shared/codec'
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 
 /** Backups in the API. */
 export const backups = defineResource({
   message: 'Backup',
   kind: 'dataBackup',
-  noun: 'backup',
   codec: backupCodec,
   selects: selectByTenant,
 })
@@ -18,12 +17,10 @@ export const tenancy: Tenancy = {
   fields: {
     CreateBackupRequest: {
       target: 'plain',
-      volume: ref('own', 'volume'),
-      virtualMachine: ref('own', 'virtualMachine'),
+      volume: 'own',
+      virtualMachine: 'own',
     },
-    RestoreBackupRequest: { backup: ref('own', 'dataBackup'), name: 'plain', disk: 'plain' },
-    VerifyBackupRequest: { name: ref('own', 'dataBackup') },
-    BackupSpec: { volume: ref('see', 'volume'), virtualMachine: ref('see', 'virtualMachine') },
-    BackupDisk: { volume: ref('see', 'volume') },
+    RestoreBackupRequest: { backup: 'own', name: 'plain', disk: 'plain' },
+    VerifyBackupRequest: { name: 'own' },
   },
 }

@@ -26,7 +26,6 @@ it.each<[Partial<ScheduleSpec>, RegExp]>([
   [{ cron: '*/0 * * * *' }, /not a cron expression/],
   [{ cron: '@reboot' }, /not a cron expression/],
   [{ cron: '0 0 30 2 *' }, /matches no date/],
-  [{ cron: '1,'.repeat(200) }, /256 characters/],
   [{ timeZone: 'Berlin' }, /^spec.time_zone/],
   [{ selector: '=' }, /^spec.selector/],
   [{ target: '' }, /needs a backup target/],

@@ -1,13 +1,11 @@
 /** Validates the spec of a schedule. */
 import { checkName, parseSelector, type ScheduleSpec } from '@keelson/shared/model'
-import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
+import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { dueAfter } from './cron.ts'
 import { KEEP_RULES } from './retention.ts'
 
 const MAX_KEPT = 1_000
 const MAX_DELETED_DAYS = 3_650
-const MAX_TENANTS = 64
-const MAX_CRON_LENGTH = 256
 /** Croner also accepts dates and further fields. */
 const CRON_SHAPE = /^(@[a-z]+|[\w*,/#+?-]+( [\w*,/#+?-]+){4})$/
 
@@ -23,8 +21,6 @@ export function admitScheduleSpec(spec: ScheduleSpec): ScheduleSpec {
 }
 
 function admitCron(text: string): string {
-  if (text.length > MAX_CRON_LENGTH)
-    refuseField('spec.cron', `the limit is ${MAX_CRON_LENGTH} characters`)
   const cron = text.trim().replace(/\s+/g, ' ')
   const problem = cronProblem(cron)
   if (problem) refuseField('spec.cron', `"${cron}" ${problem}`)
@@ -53,7 +49,6 @@ function admitTimeZone(timeZone: string): string {
 
 function checkSources({ action, selector, sources, sourceTenants }: ScheduleSpec): void {
   withFieldPath('spec.selector', () => parseSelector(selector))
-  checkLength('spec.source_tenants', sourceTenants, MAX_TENANTS)
   for (const [index, tenant] of sourceTenants.entries())
     withFieldPath(`spec.source_tenants[${index}]`, () => checkName('tenant', tenant))
   const selects = selector !== '' || sources !== 'All' || sourceTenants.length > 0

@@ -1,7 +1,6 @@
 /** Schedules for snapshots, backups and restore tests, and the backup coverage that results. */
 import type { ScheduleSpec } from '@keelson/shared/model'
 import type { OwnedCreateFields, ReplaceSpecFields } from '../../common/command.ts'
-import { ref } from '../../common/tenancy.ts'
 import { defineKind } from '../../kind.ts'
 import { decideReportClusterBackup } from './cluster-task.ts'
 import { schedules } from './resource.ts'
@@ -40,7 +39,7 @@ export const schedule = defineKind({
   tenancy: {
     methods: { RunSchedule: 'change', ListBackupCoverage: 'read' },
     fields: {
-      RunScheduleRequest: { name: ref('own', 'schedule') },
+      RunScheduleRequest: { name: 'own' },
       // The selector and tenants only narrow the owner's objects, and all tenants share targets.
       ScheduleSpec: {
         cron: 'plain',

@@ -13,7 +13,6 @@ import { allSources, selectorOf } from './sources.ts'
 export const schedules = defineResource({
   message: 'Schedule',
   kind: 'schedule',
-  noun: 'schedule',
   codec: scheduleCodec,
   selects: selectByTenant,
   derived: [

@@ -7,7 +7,6 @@ import { defineResource } from '../../kind.ts'
 export const nodes = defineResource({
   message: 'Node',
   kind: 'node',
-  noun: 'node',
   codec: nodeCodec,
   derived: [
     'status.confirmedOff',

@@ -1,6 +1,6 @@
 /** Validates a notification target's spec and secrets. Errors never quote a URL or a secret. */
 import type { NotificationTargetSpec } from '@keelson/shared/model'
-import { checkLength, checkUnique, refuseField } from '../../common/rules.ts'
+import { checkUnique, refuseField } from '../../common/rules.ts'
 import type { NotificationSecrets } from './records.ts'
 
 /** Longer than a failover, which then shares a message with the loss of its node. */
@@ -8,7 +8,6 @@ const DEFAULT_GROUP_SECONDS = 90
 const MAX_GROUP_SECONDS = 3_600
 const MIN_HEARTBEAT_SECONDS = 10
 const MAX_HEARTBEAT_SECONDS = 86_400
-const MAX_RECIPIENTS = 20
 const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[a-z\d.-]{1,253}$/i
 const SINGLE_LINE = /^\P{Cc}{0,1024}$/u
 
@@ -44,7 +43,6 @@ function checkEmail(spec: NotificationTargetSpec, url: URL): void {
     refuseField('spec.url', 'a mail server has no path or query')
   checkAddress('spec.sender', sender)
   if (recipients.length === 0) refuseField('spec.recipients', 'is required for e-mail')
-  checkLength('spec.recipients', recipients, MAX_RECIPIENTS)
   for (const [index, address] of recipients.entries())
     checkAddress(`spec.recipients[${index}]`, address)
   checkUnique('spec.recipients', recipients)

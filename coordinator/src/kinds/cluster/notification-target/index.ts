@@ -47,7 +47,6 @@ declare module '../../common/command.ts' {
 export const notificationTargets = defineResource({
   message: 'NotificationTarget',
   kind: 'notificationTarget',
-  noun: 'notification-target',
   codec: notificationTargetCodec,
   written: {
     codec: notificationTargetSpecCodec,

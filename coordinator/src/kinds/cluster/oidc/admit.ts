@@ -4,8 +4,6 @@ import { refuseInvalid } from '../../common/refuse.ts'
 import { PERSONAL_ROLES, withoutSlash } from './grants.ts'
 
 const SESSION_SECONDS = { min: 60, default: 8 * 3600, max: 24 * 3600 }
-const MAX_GROUPS = 256
-const MAX_SCOPES = 32
 const MAX_CA_LENGTH = 65_536
 const WORD = /^[!-~]{1,256}$/
 
@@ -54,7 +52,6 @@ function checkIssuer(issuer: string): void {
 }
 
 function checkGroups(groups: readonly OidcGroup[]): void {
-  if (groups.length > MAX_GROUPS) refuseInvalid(`at most ${MAX_GROUPS} groups can be configured`)
   const seen = new Set<string>()
   for (const { name, role } of groups) {
     if (!/^\P{C}{1,256}$/u.test(name))
@@ -76,7 +73,6 @@ export function admitOidcSettings(settings: OidcSettings): OidcSettings {
     refuseInvalid(
       `the claim "${settings.groupsClaim}" cannot grant roles, because users may be able to choose it; use a groups claim, "email" or "sub"`,
     )
-  if (scopes.length > MAX_SCOPES) refuseInvalid(`at most ${MAX_SCOPES} scopes can be requested`)
   for (const scope of scopes) checkWord('a scope', scope)
   const isCa = issuerCaPem.includes('BEGIN CERTIFICATE') && !issuerCaPem.includes('PRIVATE KEY')
   if (issuerCaPem !== '' && (!isCa || issuerCaPem.length > MAX_CA_LENGTH))

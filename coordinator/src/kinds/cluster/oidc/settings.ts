@@ -4,9 +4,6 @@ import type { OidcGroup, OidcSettings } from '@keelson/shared/model'
 import { createDraft, OIDC_PROVIDER, oidcProviderOf, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
-import { refuseInvalid } from '../../common/refuse.ts'
-
-const MAX_SECRET_LENGTH = 4096
 
 function isSameClient(a: OidcSettings, b: OidcSettings): boolean {
   return a.issuer === b.issuer && a.clientId === b.clientId
@@ -40,8 +37,6 @@ export function decideSetOidcSettings(
       { details: ['pass --client-secret-file, or --public-client'] },
     )
   const clientSecret = command.clientSecret ?? before?.clientSecret ?? ''
-  if (clientSecret.length > MAX_SECRET_LENGTH)
-    refuseInvalid(`the client secret is longer than ${MAX_SECRET_LENGTH} characters`)
   const added = settings.groups.filter((group) => !before || !hasGroup(before.settings, group))
   for (const { tenant } of added)
     if (tenant !== '') requireFound(state.table('tenant').get(tenant), 'tenant', tenant)

@@ -8,7 +8,6 @@ import { defineResource } from '../../kind.ts'
 export const operations = defineResource({
   message: 'Operation',
   kind: 'operation',
-  noun: 'operation',
   codec: operationCodec,
   selects: ({ subject = '' }) =>
     subject === '' ? undefined : (operation) => isAbout(operation, subject),

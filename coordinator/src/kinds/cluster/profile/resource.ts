@@ -6,6 +6,5 @@ import { defineResource } from '../../kind.ts'
 export const hardwareProfiles = defineResource({
   message: 'HardwareProfile',
   kind: 'hardwareProfile',
-  noun: 'profile',
   codec: hardwareProfileCodec,
 })

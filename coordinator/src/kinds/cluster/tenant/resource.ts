@@ -8,7 +8,6 @@ import { withUsageTotals } from './present.ts'
 export const tenants = defineResource({
   message: 'Tenant',
   kind: 'tenant',
-  noun: 'tenant',
   codec: tenantCodec,
   derived: ['status'],
   present: (tenant, { state }) => withUsageTotals(tenant, state),

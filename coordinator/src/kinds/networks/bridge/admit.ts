@@ -2,19 +2,14 @@
 
 import type { BridgeBond, BridgeSpec } from '@keelson/shared/model'
 import { INTERFACE_NAME } from '@keelson/shared/node-items'
-import { checkLength, checkUnique, refuseField } from '../../common/rules.ts'
+import { checkUnique, refuseField } from '../../common/rules.ts'
 
-/** Most bonds of a bridge, and most links of a bond. */
-const MOST = 64
-const MAX_PORTS = 1_024
 const PACKET_BYTES = { least: 1_280, most: 9_216 } as const
 
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitBridgeSpec(spec: BridgeSpec): BridgeSpec {
   const { accessVlans, bonds = [], mtuBytes } = spec
-  checkLength('spec.ports', spec.ports, MAX_PORTS)
   const ports = devices(spec.ports, 'spec.ports')
-  checkLength('spec.bonds', bonds, MOST)
   const admitted = bonds.map((bond, index) => admitBond(bond, `spec.bonds[${index}]`)).sort(byName)
   const names = [...ports, ...admitted.map(({ name }) => name)]
   checkUnique('spec.bonds', names)
@@ -34,7 +29,6 @@ export function admitBridgeSpec(spec: BridgeSpec): BridgeSpec {
 function admitBond(bond: BridgeBond, path: string): BridgeBond {
   const { lacp, mode, name } = bond
   devices([name], `${path}.name`)
-  checkLength(`${path}.links`, bond.links, MOST)
   const links = devices(bond.links, `${path}.links`)
   if (links.length < 2) refuseField(`${path}.links`, 'a bond needs at least two interfaces')
   if (mode === 'BalanceTcp' && lacp === 'Off')

@@ -9,7 +9,6 @@ import { findBridge } from './bridge.ts'
 export const bridges = defineResource({
   message: 'Bridge',
   kind: 'ovsBridge',
-  noun: 'bridge',
   codec: bridgeCodec,
   find: findBridge,
   selects({ node = '' }, state) {

@@ -1,7 +1,6 @@
 /** Floating IPs: external addresses that their owner keeps with or without a VM. */
 import type { FloatingIpSpec } from '@keelson/shared/model'
 import type { OwnedCreateFields, ReplaceSpecFields } from '../../common/command.ts'
-import { ref } from '../../common/tenancy.ts'
 import { defineKind } from '../../kind.ts'
 import {
   decideCreateFloatingIp,
@@ -24,9 +23,9 @@ export const floatingIp = defineKind({
   tenancy: {
     fields: {
       FloatingIpSpec: {
-        network: ref('use', 'network'),
+        network: 'use',
         address: 'plain',
-        virtualMachine: ref('own', 'virtualMachine'),
+        virtualMachine: 'own',
       },
     },
   },

@@ -17,7 +17,6 @@ import { gatewayFailure } from '../network/uplink.ts'
 export const floatingIps = defineResource({
   message: 'FloatingIp',
   kind: 'floatingIp',
-  noun: 'floating-ip',
   codec: floatingIpCodec,
   selects: selectByTenant,
   derived: ['status.phase', 'status.message', 'status.internalAddress'],

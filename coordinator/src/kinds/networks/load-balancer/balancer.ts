@@ -1,6 +1,6 @@
 /** Creates, updates and deletes load balancers. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
+import { IMMUTABLE_FIELDS, type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
@@ -39,7 +39,7 @@ export function decideUpdateBalancer(
   const { expectedResourceVersion, name, spec, stamp } = command
   const before = requireFound(state.table('loadBalancer').get(name), 'load-balancer', name)
   checkVersion('load-balancer', name, before.meta, expectedResourceVersion)
-  for (const field of ['router', 'network'] as const)
+  for (const field of IMMUTABLE_FIELDS.LoadBalancerSpec)
     if (spec[field] !== before.spec[field])
       refusePrecondition(
         `load balancer "${name}": ${field} is immutable (currently ${before.spec[field] || 'unset'})`,

@@ -1,19 +1,17 @@
 /** Defines the API resource for load balancers and validates their spec. */
 import { loadBalancerCodec, loadBalancerSpecCodec } from '@keelson/shared/codec'
 import { checkScopedName, type LoadBalancerSpec, parseSelector } from '@keelson/shared/model'
-import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
+import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { backendVms } from '../network/load-balancers.ts'
 import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 
-const MOST_PORTS = 64
 const LAST_PORT = 65_535
 
 /** Load balancers in the API, with the VMs behind them. */
 export const loadBalancers = defineResource({
   message: 'LoadBalancer',
   kind: 'loadBalancer',
-  noun: 'load-balancer',
   codec: loadBalancerCodec,
   selects: selectByTenant,
   derived: ['status.machines'],
@@ -38,7 +36,6 @@ export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec 
   if (address !== '' && !parseIpAddress(address))
     refuseField('spec.address', `"${address.slice(0, 80)}" is not an IP address`)
   withFieldPath('spec.machine_selector', () => parseSelector(machineSelector))
-  checkLength('spec.ports', ports, MOST_PORTS)
   if (ports.length === 0) refuseField('spec.ports', 'needs at least one port')
   const seen = new Set<string>()
   for (const [index, { port, protocol, targetPort }] of ports.entries()) {

@@ -1,15 +1,14 @@
 /** Declares which routers and networks a tenant's load balancer may refer to. */
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to load balancers. A selector matches only VMs of the same owner. */
 export const tenancy: Tenancy = {
   fields: {
     LoadBalancerSpec: {
-      router: ref('own', 'router'),
-      network: ref('own', 'network'),
+      router: 'own',
+      network: 'own',
       address: 'plain',
       machineSelector: 'plain',
     },
-    LoadBalancerMachine: { name: ref('see', 'virtualMachine') },
   },
 }

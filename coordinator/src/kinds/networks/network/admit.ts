@@ -3,7 +3,7 @@
 import { isIP } from 'node:net'
 import type { DhcpOptions, NetworkSpec, Subnet } from '@keelson/shared/model'
 import { checkName, parseSelector } from '@keelson/shared/model'
-import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
+import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { INTEGRATION_BRIDGE } from './records.ts'
 import {
   assignableRanges,
@@ -16,8 +16,6 @@ import {
   parseIpRange,
 } from './subnets.ts'
 
-/** Maximum list length, because each of the network's nodes stores the whole spec. */
-const MOST = 64
 const LEASE_SECONDS = 3_600
 const PACKET_BYTES = { least: 1_280, most: 9_216 } as const
 const DOMAIN = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/i
@@ -72,7 +70,6 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
       'spec.mtu_bytes',
       `${mtuBytes} is not between ${PACKET_BYTES.least} and ${PACKET_BYTES.most}`,
     )
-  checkLength('spec.bridge_mappings', bridgeMappings, MOST)
   for (const [index, { bridge, nodeSelector }] of bridgeMappings.entries()) {
     const path = `spec.bridge_mappings[${index}]`
     withFieldPath(`${path}.node_selector`, () => parseSelector(nodeSelector))
@@ -125,7 +122,6 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
       `${path}.gateway`,
       `${gateway} is the ${gatewayAt === whole.first ? 'network' : 'broadcast'} address of ${cidr}; use a host address`,
     )
-  checkLength(`${path}.excluded_ranges`, excludedRanges, MOST)
   for (const [index, one] of excludedRanges.entries())
     if (!isInside(one))
       refuseField(
@@ -162,7 +158,6 @@ function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions 
     )
   const addresses = { dns_servers: dnsServers, ntp_servers: ntpServers }
   for (const [field, list] of Object.entries(addresses)) {
-    checkLength(`${path}.${field}`, list, MOST)
     for (const [index, one] of list.entries())
       if (isIP(one) !== family)
         refuseField(
@@ -170,14 +165,12 @@ function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions 
           `"${one.slice(0, 80)}" is not an IPv${family} address`,
         )
   }
-  checkLength(`${path}.search_domains`, searchDomains, MOST)
   for (const [index, one] of searchDomains.entries())
     if (!DOMAIN.test(one))
       refuseField(
         `${path}.search_domains[${index}]`,
         `"${one.slice(0, 80)}" is not a valid domain name`,
       )
-  checkLength(`${path}.routes`, routes, MOST)
   for (const [index, { destination, nextHop }] of routes.entries())
     if (
       parseCidrRange(destination)?.family !== family ||

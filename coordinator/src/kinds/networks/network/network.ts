@@ -1,7 +1,13 @@
 /** Creates, updates and deletes networks. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkLabels, type NetworkSpec, plural, sameData } from '@keelson/shared/model'
+import {
+  checkLabels,
+  IMMUTABLE_FIELDS,
+  type NetworkSpec,
+  plural,
+  sameData,
+} from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
@@ -20,8 +26,6 @@ const LAST_VLAN = 4_094
 const TUNNEL_BYTES = 1_442
 /** The same inside WireGuard. */
 const ENCRYPTED_TUNNEL_BYTES = 1_382
-/** Immutable fields, on which nodes and guests depend. */
-const LASTING = ['kind', 'vni', 'vlanId', 'physicalNetwork'] as const
 
 /** Creates a network with a segment of its own. */
 export function decideCreateNetwork(
@@ -212,7 +216,7 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
   const refuse = (problem: string): never => {
     throw new KeelsonError('FAILED_PRECONDITION', `network "${name}": ${problem}`)
   }
-  const lasting = LASTING.find((field) => spec[field] !== before.spec[field])
+  const lasting = IMMUTABLE_FIELDS.NetworkSpec.find((field) => spec[field] !== before.spec[field])
   if (lasting) refuse(`${lasting} is immutable (currently ${before.spec[lasting] || 'unset'})`)
   const { addresses, ports: plugged, router } = state.plugged.of(name)
   if (router !== '' && spec.subnets.every(({ gateway }) => gateway === ''))

@@ -7,7 +7,6 @@ import { presentNetwork } from './present.ts'
 export const networks = defineResource({
   message: 'Network',
   kind: 'network',
-  noun: 'network',
   codec: networkCodec,
   selects: selectByTenant,
   derived: ['status'],

@@ -2,7 +2,7 @@
  * Declares which networks are shared with a tenant, and which objects its network requests may
  * name.
  */
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 import { mayUseNetwork, type NetworkRecord } from './records.ts'
 
 /** Tenant access to networks. */
@@ -10,12 +10,11 @@ export const tenancy: Tenancy = {
   isSharedWith: (tenant, network: NetworkRecord) => mayUseNetwork(tenant, network),
   methods: { ListNetworkPorts: 'read' },
   fields: {
-    ListNetworkPortsRequest: { network: ref('own', 'network') },
-    TracePacketsRequest: { from: ref('see', 'virtualMachine'), to: ref('see', 'virtualMachine') },
+    ListNetworkPortsRequest: { network: 'own' },
+    TracePacketsRequest: { from: 'see', to: 'see' },
     NetworkSpec: { domain: 'plain' },
     Subnet: { cidr: 'plain', gateway: 'plain', excludedRanges: 'plain' },
     DhcpOptions: { dnsServers: 'plain', searchDomains: 'plain', ntpServers: 'plain' },
     Route: { destination: 'plain', nextHop: 'plain' },
-    NetworkPort: { virtualMachine: ref('see', 'virtualMachine') },
   },
 }

@@ -1,6 +1,6 @@
 /** Defines the API resource for routers and validates their spec. */
 import { routerCodec, routerSpecCodec } from '@keelson/shared/codec'
-import { checkScopedName, type RouterSpec } from '@keelson/shared/model'
+import { checkScopedName, MAX_ITEMS, type RouterSpec } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
@@ -10,17 +10,16 @@ import { nodesNeeding } from '../network/routing.ts'
 import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 import { gatewayFailure } from '../network/uplink.ts'
 
-const MOST_NETWORKS = 64
+const MOST_NETWORKS = MAX_ITEMS.RouterSpec.networks
 /** For nodes that have not reported. */
 const NOT_YET = 'not yet'
-const MOST_ADDRESSES = 1_000
-const MOST_PEERS = 16
+const MOST_ADDRESSES = MAX_ITEMS.RouterExit.floatingAddresses
+const MOST_PEERS = MAX_ITEMS.RouterSpec.peers
 
 /** Routers in the API, with what their nodes say. */
 export const routers = defineResource({
   message: 'Router',
   kind: 'router',
-  noun: 'router',
   codec: routerCodec,
   selects: selectByTenant,
   derived: ['status.phase', 'status.message'],

@@ -2,6 +2,7 @@
 import { securityGroupCodec, securityGroupSpecCodec } from '@keelson/shared/codec'
 import {
   checkScopedName,
+  MAX_ITEMS,
   parseSelector,
   type SecurityGroupSpec,
   type SecurityRule,
@@ -12,15 +13,12 @@ import { defineResource, selectByTenant } from '../../kind.ts'
 import { selectsPort } from '../network/security-groups.ts'
 import { parseCidrRange } from '../network/subnets.ts'
 
-/** Maximum list length: nodes generate rules for each entry. */
-const MOST = 64
 const LAST_PORT = 65_535
 
 /** Security groups in the API, with how many VMs they hold for. */
 export const securityGroups = defineResource({
   message: 'SecurityGroup',
   kind: 'securityGroup',
-  noun: 'security-group',
   codec: securityGroupCodec,
   selects: selectByTenant,
   derived: ['status'],
@@ -37,7 +35,7 @@ export const securityGroups = defineResource({
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitSecurityGroupSpec({ machineSelector, rules }: SecurityGroupSpec) {
   withFieldPath('spec.machine_selector', () => parseSelector(machineSelector))
-  checkLength('spec.rules', rules, MOST)
+  checkLength('spec.rules', rules, MAX_ITEMS.SecurityGroupSpec.rules)
   const admitted = rules.map((rule, index) => admitRule(rule, `spec.rules[${index}]`))
   return { machineSelector, rules: admitted }
 }
@@ -54,14 +52,14 @@ function admitRule(rule: SecurityRule, path: string): SecurityRule {
     )
   if (toPort > 0 && fromPort === 0)
     refuseField(`${path}.from_port`, 'a port range also needs its first port')
-  checkLength(`${path}.cidrs`, cidrs, MOST)
+  checkLength(`${path}.cidrs`, cidrs, MAX_ITEMS.SecurityRule.cidrs)
   for (const [index, cidr] of cidrs.entries())
     if (!parseCidrRange(cidr) || cidr.includes('%'))
       refuseField(
         `${path}.cidrs[${index}]`,
         `"${cidr.slice(0, 80)}" is not a CIDR such as "10.0.0.0/8"`,
       )
-  checkLength(`${path}.groups`, groups, MOST)
+  checkLength(`${path}.groups`, groups, MAX_ITEMS.SecurityRule.groups)
   for (const [index, name] of groups.entries())
     withFieldPath(`${path}.groups[${index}]`, () => checkScopedName('security-group', name))
   return rule

@@ -1,10 +1,10 @@
 /** Declares which security group fields a tenant may set, and which of them name other groups. */
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to security groups. Selectors and rules match only objects of the same owner. */
 export const tenancy: Tenancy = {
   fields: {
     SecurityGroupSpec: { machineSelector: 'plain' },
-    SecurityRule: { cidrs: 'plain', groups: ref('see', 'securityGroup') },
+    SecurityRule: { cidrs: 'plain', groups: 'see' },
   },
 }

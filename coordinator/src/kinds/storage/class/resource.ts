@@ -7,7 +7,6 @@ import { admitClassSpec } from './admit.ts'
 export const storageClasses = defineResource({
   message: 'StorageClass',
   kind: 'class',
-  noun: 'class',
   codec: classCodec,
   written: {
     codec: classSpecCodec,

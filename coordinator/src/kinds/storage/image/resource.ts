@@ -12,7 +12,6 @@ const MOST_CHARACTERS = 2_000
 export const images = defineResource({
   message: 'Image',
   kind: 'image',
-  noun: 'image',
   codec: imageCodec,
   selects: selectByTenant,
   present(image, { isTenant }) {

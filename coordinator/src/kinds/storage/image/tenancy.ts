@@ -3,7 +3,7 @@
  * their own volumes.
  */
 import type { Image } from '@keelson/shared/model'
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to images. The administrator's images are shared unless they are private. */
 export const tenancy: Tenancy = {
@@ -11,7 +11,7 @@ export const tenancy: Tenancy = {
   methods: { UploadImageFile: 'create' },
   fields: {
     // A checksum is looked up only among the uploads of the image's owner.
-    ImageSpec: { catalog: 'plain', sha256: 'plain', sha512: 'plain', volume: ref('own', 'volume') },
+    ImageSpec: { catalog: 'plain', sha256: 'plain', sha512: 'plain', volume: 'own' },
     UploadImageFileRequest: { sha256: 'plain', uploadId: 'plain' },
   },
 }

@@ -9,7 +9,6 @@ import { admitEncryption } from './encryption.ts'
 
 const DEFAULT_OVERCOMMIT_PERCENT = 200
 const MAXIMUM_OVERCOMMIT_PERCENT = 10_000
-const MOST_DISKS = 256
 
 /**
  * The canonical spec of a new pool; its location is named after the pool by default. Raises
@@ -35,8 +34,6 @@ function checkDisks({ disks = [], kind, wipe }: StoragePoolSpec): readonly strin
   if (isFile(kind) && disks.length > 0)
     throw invalid(`a ${kind} pool is a directory; specify a path instead of disks`)
   if (wipe && disks.length === 0) throw invalid('wipe applies only to pools created on disks')
-  if (disks.length > MOST_DISKS)
-    throw invalid(`${disks.length} disks, at most ${MOST_DISKS} are possible`)
   const twice = disks.find((disk, index) => disks.indexOf(disk) !== index)
   if (twice !== undefined) throw invalid(`disk "${twice}" is named twice`)
   const odd = disks.find((disk) => !/^[!-~]+$/.test(disk) || disk.startsWith('-'))

@@ -5,6 +5,7 @@
 import {
   isLocked,
   LUKS_CAPABILITY,
+  MAX_ITEMS,
   type PoolEncryption,
   type StoragePool,
   type StoragePoolSpec,
@@ -16,7 +17,7 @@ import { findPool } from '../../common/lookup.ts'
 import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
 
 /** The sealed key grows with each server, and must fit in the LUKS2 header's 12 KiB of JSON. */
-const MAX_TANG_SERVERS = 3
+const MAX_TANG_SERVERS = MAX_ITEMS.PoolEncryption.tang
 const TANG_URL = /^https?:\/\/[\w.:[\]-]+(\/[\w.~/-]*)?$/
 const MAX_URL_LENGTH = 128
 const SHA256_THUMBPRINT = /^[\w-]{43}$/

@@ -10,7 +10,6 @@ import { defineResource } from '../../kind.ts'
 export const pools = defineResource({
   message: 'StoragePool',
   kind: 'pool',
-  noun: 'pool',
   codec: poolCodec,
   find(state, asked, host) {
     const [node, name] = asked.includes('/') ? asked.split('/', 2) : [host, asked]

@@ -1,5 +1,12 @@
 /** Validates snapshot requests and builds their commands. */
-import { checkLabels, checkName, checkScopedName, isHidden, localName } from '@keelson/shared/model'
+import {
+  checkLabels,
+  checkName,
+  checkScopedName,
+  isHidden,
+  localName,
+  MAX_ITEMS,
+} from '@keelson/shared/model'
 import {
   type Admission,
   admitNamed,
@@ -12,7 +19,7 @@ import { refuseInvalid } from '../../common/refuse.ts'
 import { refuseImageCacheName } from '../image-copy/index.ts'
 import { checkSize } from '../replica/admit.ts'
 
-const MAXIMUM_GROUP = 16
+const MAXIMUM_GROUP = MAX_ITEMS.CreateSnapshotGroupRequest.volumes
 
 /** A snapshot to take. */
 export function createSnapshotCommand(

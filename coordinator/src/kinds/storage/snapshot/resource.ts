@@ -8,7 +8,6 @@ import { defineResource } from '../../kind.ts'
 export const snapshots = defineResource({
   message: 'Snapshot',
   kind: 'snapshot',
-  noun: 'snapshot',
   codec: snapshotCodec,
   selects({ volume = '' }, state) {
     if (volume !== '') findVolume(state, volume)

@@ -3,7 +3,7 @@
  * their requests may name.
  */
 import { isHidden, type Snapshot } from '@keelson/shared/model'
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to snapshots. */
 export const tenancy: Tenancy = {
@@ -18,12 +18,10 @@ export const tenancy: Tenancy = {
     RollbackSnapshot: 'change',
   },
   fields: {
-    CreateSnapshotRequest: { volume: ref('own', 'volume') },
-    CreateSnapshotGroupRequest: { name: 'plain', volumes: ref('own', 'volume') },
-    RestoreSnapshotRequest: { snapshot: ref('own', 'snapshot'), volume: ref('new', 'volume') },
-    RollbackSnapshotRequest: { snapshot: ref('own', 'snapshot'), requestId: 'plain' },
-    ListSnapshotsRequest: { volume: ref('see', 'volume') },
-    SnapshotSpec: { volume: ref('see', 'volume') },
-    SnapshotMoment: { snapshots: ref('see', 'snapshot') },
+    CreateSnapshotRequest: { volume: 'own' },
+    CreateSnapshotGroupRequest: { name: 'plain', volumes: 'own' },
+    RestoreSnapshotRequest: { snapshot: 'own', volume: 'new' },
+    RollbackSnapshotRequest: { snapshot: 'own', requestId: 'plain' },
+    ListSnapshotsRequest: { volume: 'see' },
   },
 }

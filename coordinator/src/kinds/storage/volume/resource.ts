@@ -7,7 +7,6 @@ import { defineResource } from '../../kind.ts'
 export const volumes = defineResource({
   message: 'Volume',
   kind: 'volume',
-  noun: 'volume',
   codec: volumeCodec,
   selects({ node = '' }, state) {
     if (node === '') return undefined

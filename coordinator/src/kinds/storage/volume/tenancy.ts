@@ -1,5 +1,5 @@
 /** Declares which volume methods tenants may call, and which objects their requests may name. */
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to volumes. Attachments and replica placement are for administrators. */
 export const tenancy: Tenancy = {
@@ -19,27 +19,25 @@ export const tenancy: Tenancy = {
     ResolveSplitBrain: 'closed',
   },
   fields: {
-    CloneVolumeRequest: { volume: ref('own', 'volume'), name: ref('new', 'volume') },
-    ExportVolumeRequest: { name: ref('own', 'volume') },
-    ResizeVolumeRequest: { name: ref('own', 'volume') },
-    ProtectVolumeRequest: { name: ref('own', 'volume') },
-    MoveReplicaRequest: { volume: ref('own', 'volume') },
-    MigrateVolumeRequest: { volume: ref('own', 'volume') },
-    AttachVolumeRequest: { volume: ref('own', 'volume') },
-    DetachVolumeRequest: { volume: ref('own', 'volume') },
-    AddReplicaRequest: { volume: ref('own', 'volume') },
-    RemoveReplicaRequest: { volume: ref('own', 'volume') },
-    VerifyVolumeRequest: { volume: ref('own', 'volume') },
-    ResolveSplitBrainRequest: { volume: ref('own', 'volume') },
-    UpdateResyncRequest: { volume: ref('own', 'volume') },
-    ExplainVolumeRequest: { name: ref('see', 'volume') },
+    CloneVolumeRequest: { volume: 'own', name: 'new' },
+    ExportVolumeRequest: { name: 'own' },
+    ResizeVolumeRequest: { name: 'own' },
+    ProtectVolumeRequest: { name: 'own' },
+    MoveReplicaRequest: { volume: 'own' },
+    MigrateVolumeRequest: { volume: 'own' },
+    AttachVolumeRequest: { volume: 'own' },
+    DetachVolumeRequest: { volume: 'own' },
+    AddReplicaRequest: { volume: 'own' },
+    RemoveReplicaRequest: { volume: 'own' },
+    VerifyVolumeRequest: { volume: 'own' },
+    ResolveSplitBrainRequest: { volume: 'own' },
+    UpdateResyncRequest: { volume: 'own' },
+    ExplainVolumeRequest: { name: 'see' },
     // Allowed classes are enforced with the quotas, for every caller.
     VolumeSpec: {
       storageClass: 'plain',
-      image: ref('use', 'image'),
-      sourceSnapshot: ref('own', 'snapshot'),
+      image: 'use',
+      sourceSnapshot: 'own',
     },
-    VolumeRollback: { snapshot: ref('see', 'snapshot') },
-    Resync: { volume: ref('see', 'volume') },
   },
 }

@@ -6,10 +6,10 @@ import {
   isKeyLine,
   MAX_USER_DATA_BYTES,
 } from '@keelson/shared/cloud-init'
-import type { CloudInit } from '@keelson/shared/model'
+import { type CloudInit, MAX_ITEMS } from '@keelson/shared/model'
 import { checkLength, refuseField } from '../../common/rules.ts'
 
-const MOST_KEYS = 64
+const MOST_KEYS = MAX_ITEMS.CloudInit.sshKeys
 /** Enough for 64 RSA keys of 4096 bits. */
 const MAX_KEYS_BYTES = 64 * 1024
 /** An RSA key of 16384 bits needs 2800 characters. */

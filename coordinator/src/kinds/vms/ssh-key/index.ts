@@ -27,7 +27,6 @@ declare module '../../common/command.ts' {
 const sshKeys = defineResource({
   message: 'SshKey',
   kind: 'sshKey',
-  noun: 'ssh-key',
   codec: sshKeyCodec,
   selects: selectByTenant,
   written: {

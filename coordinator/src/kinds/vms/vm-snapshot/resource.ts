@@ -8,7 +8,6 @@ import { withCurrentPhase } from './status.ts'
 export const vmSnapshots = defineResource({
   message: 'VmSnapshot',
   kind: 'vmSnapshot',
-  noun: 'vm-snapshot',
   codec: vmSnapshotCodec,
   selects({ virtualMachine = '' }, state) {
     if (virtualMachine === '') return undefined

@@ -1,5 +1,5 @@
 /** Declares that tenants may snapshot, roll back and clone only their own VMs. */
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to VM snapshots. Snapshots and clones belong to the owner of their VM. */
 export const tenancy: Tenancy = {
@@ -10,22 +10,17 @@ export const tenancy: Tenancy = {
     CloneVirtualMachine: 'change',
   },
   fields: {
-    CreateVmSnapshotRequest: { virtualMachine: ref('own', 'virtualMachine') },
-    ListVmSnapshotsRequest: { virtualMachine: ref('see', 'virtualMachine') },
+    CreateVmSnapshotRequest: { virtualMachine: 'own' },
+    ListVmSnapshotsRequest: { virtualMachine: 'see' },
     RollbackVirtualMachineRequest: {
       requestId: 'plain',
-      name: ref('own', 'virtualMachine'),
-      snapshot: ref('own', 'vmSnapshot'),
+      name: 'own',
+      snapshot: 'own',
     },
     CloneVirtualMachineRequest: {
-      virtualMachine: ref('own', 'virtualMachine'),
-      snapshot: ref('own', 'vmSnapshot'),
-      name: ref('new', 'virtualMachine'),
+      virtualMachine: 'own',
+      snapshot: 'own',
+      name: 'new',
     },
-    RollbackVirtualMachineResponse: { detachedVolumes: ref('see', 'volume') },
-    VmSnapshotSpec: { virtualMachine: ref('see', 'virtualMachine') },
-    VmSnapshotDisk: { volume: ref('see', 'volume'), snapshot: ref('see', 'snapshot') },
-    VirtualMachineRollback: { snapshot: ref('see', 'vmSnapshot') },
-    SnapshotStatus: { vmSnapshot: ref('see', 'vmSnapshot') },
   },
 }

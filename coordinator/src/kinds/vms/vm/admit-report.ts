@@ -4,6 +4,7 @@ import {
   type EngineReport,
   eventMessage,
   type GuestAddresses,
+  MAX_ITEMS,
   type VirtualMachinePhase,
 } from '@keelson/shared/model'
 import type { Admission } from '../../common/admission.ts'
@@ -19,7 +20,7 @@ const PHASES: ReadonlySet<VirtualMachinePhase> = new Set([
   'Failed',
 ])
 const LONGEST_NAME = 63
-const MOST_INTERFACES = 64
+const MOST_INTERFACES = MAX_ITEMS.EngineReport.addresses
 /** Addresses of one interface that are kept. */
 const MOST_ADDRESSES = 32
 

@@ -8,6 +8,7 @@ import {
   checkScopedName,
   type DeviceDemand,
   formatSize,
+  MAX_ITEMS,
   type VirtualMachineDisk,
   type VirtualMachineInterface,
   type VirtualMachineSpec,
@@ -39,13 +40,13 @@ const MOST_VCPUS = 1024
 /** Most memory of one guest: 64 TiB. */
 const MOST_MEMORY_BYTES = 2 ** 46
 const HUGEPAGE_SIZES: readonly number[] = [0, 2 * MIB, 1024 * MIB]
-const MOST_DEVICES = 64
-const MOST_FEATURES = 64
+const MOST_DEVICES = MAX_ITEMS.ComputeDemand.devices
+const MOST_FEATURES = MAX_ITEMS.ComputeDemand.cpuFeatures
 /** Most disks of one VM. */
-export const MAX_VM_DISKS = 64
+export const MAX_VM_DISKS = MAX_ITEMS.VirtualMachineSpec.disks
 /** A VM, its new volumes and the generations of all their nodes must fit in one transaction. */
-export const MAX_NEW_VOLUMES = 16
-const MOST_INTERFACES = 32
+export const MAX_NEW_VOLUMES = MAX_ITEMS.VirtualMachineDemand.newVolumes
+const MOST_INTERFACES = MAX_ITEMS.VirtualMachineSpec.interfaces
 
 const PCI_ID = /^[0-9a-f]{4}:[0-9a-f]{4}$/
 const RESOURCE = /^[A-Za-z0-9]([-A-Za-z0-9_./]{0,251}[A-Za-z0-9])?$/

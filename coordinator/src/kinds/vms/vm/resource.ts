@@ -7,7 +7,6 @@ import { defineResource } from '../../kind.ts'
 export const virtualMachines = defineResource({
   message: 'VirtualMachine',
   kind: 'virtualMachine',
-  noun: 'vm',
   codec: virtualMachineCodec,
   selects({ node = '', tenant = '' }, state) {
     if (node === '' && tenant === '') return undefined

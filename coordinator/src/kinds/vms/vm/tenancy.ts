@@ -2,11 +2,11 @@
  * Declares which VM and console methods tenants may call, and which objects their requests may
  * name.
  */
-import { ref, type Tenancy } from '../../common/tenancy.ts'
+import type { Tenancy } from '../../common/tenancy.ts'
 
 const BOOT_IMAGE = {
-  name: ref('own', 'virtualMachine'),
-  image: ref('use', 'image'),
+  name: 'own',
+  image: 'use',
   sshKeys: 'plain',
   userData: 'plain',
   loginUser: 'plain',
@@ -40,31 +40,29 @@ export const tenancy: Tenancy = {
     ReportKubeVirt: 'closed',
   },
   fields: {
-    PowerVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
-    ProtectVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
-    ImportVirtualMachineRequest: { name: ref('new', 'virtualMachine') },
+    PowerVirtualMachineRequest: { name: 'own' },
+    ProtectVirtualMachineRequest: { name: 'own' },
+    ImportVirtualMachineRequest: { name: 'new' },
     WriteImportChunkRequest: {
-      name: ref('own', 'virtualMachine'),
+      name: 'own',
       session: 'plain',
       disk: 'plain',
     },
-    RecordImportProgressRequest: { name: ref('own', 'virtualMachine'), session: 'plain' },
+    RecordImportProgressRequest: { name: 'own', session: 'plain' },
     ImportProgress: { disk: 'plain', checksum: 'plain' },
-    MoveVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
-    ReportVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
-    ExplainVirtualMachineRequest: { name: ref('see', 'virtualMachine') },
-    GetVmEngineRequest: { virtualMachine: ref('see', 'virtualMachine') },
-    OpenConsoleRequest: { virtualMachine: ref('own', 'virtualMachine') },
-    OpenDisplayRequest: { virtualMachine: ref('own', 'virtualMachine') },
-    OpenSshRequest: { virtualMachine: ref('own', 'virtualMachine') },
-    CaptureScreenRequest: { virtualMachine: ref('own', 'virtualMachine') },
+    MoveVirtualMachineRequest: { name: 'own' },
+    ReportVirtualMachineRequest: { name: 'own' },
+    ExplainVirtualMachineRequest: { name: 'see' },
+    GetVmEngineRequest: { virtualMachine: 'see' },
+    OpenConsoleRequest: { virtualMachine: 'own' },
+    OpenDisplayRequest: { virtualMachine: 'own' },
+    OpenSshRequest: { virtualMachine: 'own' },
+    CaptureScreenRequest: { virtualMachine: 'own' },
     ReinstallVirtualMachineRequest: { ...BOOT_IMAGE, requestId: 'plain' },
-    ReinstallVirtualMachineResponse: { deletedVolumes: ref('see', 'volume') },
     RescueVirtualMachineRequest: BOOT_IMAGE,
-    UnrescueVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
-    VirtualMachineRescue: { image: ref('see', 'image'), volume: ref('see', 'volume') },
+    UnrescueVirtualMachineRequest: { name: 'own' },
     ResetVirtualMachinePasswordRequest: {
-      name: ref('own', 'virtualMachine'),
+      name: 'own',
       user: 'plain',
       password: 'plain',
     },
@@ -74,16 +72,12 @@ export const tenancy: Tenancy = {
     // Placement offers only the devices that an administrator has set aside for guests.
     DeviceDemand: { resource: 'plain', pciId: 'plain' },
     CloudInit: { sshKeys: 'plain', userData: 'plain', loginUser: 'plain' },
-    VmDefaults: { network: ref('see', 'network') },
-    NewVolume: { name: ref('new', 'volume') },
-    VirtualMachineDisk: { name: 'plain', volume: ref('own', 'volume') },
+    NewVolume: { name: 'new' },
+    VirtualMachineDisk: { name: 'plain', volume: 'own' },
     VirtualMachineInterface: {
       name: 'plain',
-      network: ref('use', 'network'),
+      network: 'use',
       ipAddresses: 'plain',
     },
-    VirtualMachineDiskStatus: { volume: ref('see', 'volume') },
-    VirtualMachineInterfaceStatus: { network: ref('see', 'network') },
-    DeleteVirtualMachineResponse: { deletedVolumes: ref('see', 'volume') },
   },
 }
