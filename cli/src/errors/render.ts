@@ -1,6 +1,6 @@
 /** Formats an error for stderr: as one line with indented details, or as a JSON object. */
 import { errorChain, type KeelsonError } from '@keelson/shared/errors'
-import { type Paint, printable } from '../output/index.ts'
+import { type Paint, printable, toJson } from '../output/index.ts'
 
 /**
  * "error: <message>" with its causes, and details indented below. Details keep their own
@@ -25,5 +25,5 @@ export function renderErrorJson(error: KeelsonError): string {
     ...(error.reason === undefined ? {} : { reason: error.reason }),
     ...(error.report === undefined ? {} : { report: error.report }),
   }
-  return `${JSON.stringify(object, null, 2)}\n`
+  return `${toJson(object, 2)}\n`
 }

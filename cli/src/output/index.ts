@@ -2,6 +2,7 @@
 export * from './csv.ts'
 export * from './fields.ts'
 export * from './format.ts'
+export { toJson } from './json.ts'
 export * from './progress.ts'
 export * from './status-tone.ts'
 export * from './style.ts'

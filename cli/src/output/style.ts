@@ -30,9 +30,9 @@ export function paintFor(stream: TextStream, env: Terminal['env']): Paint {
  */
 export function printable(text: string): string {
   return text
-    .replace(/\s*[\r\n]+\s*/g, ' ')
+    .replace(/\s+/g, (blanks) => (/[\r\n]/.test(blanks) ? ' ' : blanks))
     .replace(CONTROL, (c) => `\\x${c.charCodeAt(0).toString(16).padStart(2, '0')}`)
 }
 
 // C0 and C1 controls, and the marks that reverse the direction of writing.
-const CONTROL = /[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu
+const CONTROL = /[\p{Cc}\p{Bidi_Control}]/gu

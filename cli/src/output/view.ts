@@ -2,6 +2,7 @@
  * Renders a command's result in the format chosen with `-o`, so that each command describes its
  * result only once.
  */
+import { toJson } from './json.ts'
 import type { Paint } from './style.ts'
 import { toYaml } from './yaml.ts'
 
@@ -38,7 +39,7 @@ export async function renderView(
 ): Promise<string> {
   switch (style.format) {
     case 'json':
-      return `${JSON.stringify(view.json, null, stream.streamed ? undefined : 2)}\n`
+      return `${toJson(view.json, stream.streamed ? undefined : 2)}\n`
     case 'yaml':
       return (stream.streamed ? '---\n' : '') + (await toYaml(view.json))
     case 'name':

@@ -18,7 +18,7 @@ const UNITS: Readonly<Record<string, number>> = {
   Pi: 2 ** 50,
   Ei: 2 ** 60,
 }
-const QUANTITY = /^([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)([numk]|[MGTPE]i?|Ki)?$/
+const QUANTITY = /^([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)([numk]|[MGTPE]i?|Ki)?$/
 
 /** The number that a quantity such as "500m" or "10Gi" stands for; raises a RangeError. */
 export function parseQuantity(quantity: string): number {

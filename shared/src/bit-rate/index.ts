@@ -8,7 +8,7 @@ const UNITS = ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s', 'Tbit/s']
  * else: what has no unit, counts bytes, is nothing, or is no whole number of bits.
  */
 export function parseBitRate(text: string): number {
-  const match = /^\s*(\d+(?:\.\d+)?)\s*(\S+)\s*$/.exec(text)
+  const match = /^\s*(\d+(?:\.\d+)?)\s*([^\s\d]+)\s*$/.exec(text)
   const power = UNITS.indexOf(match?.[2] ?? '')
   // Rounded, as 4.1 * 10^9 is no whole number to a computer; what is left over was written so.
   const exact = Number(match?.[1]) * 1000 ** power

@@ -9,9 +9,12 @@ const MOST_KNOWN = 16
  * is near and they are few.
  */
 export function suggestion(word: string, known: readonly string[]): string {
+  const maxSteps = Math.max(1, Math.floor(word.length / 3))
   const [nearest] = known
+    // The comparison takes quadratic time, and a much longer word cannot be near.
+    .filter((name) => word.length - name.length <= maxSteps)
     .map((name) => ({ name, steps: stepsBetween(word.toLowerCase(), name.toLowerCase()) }))
-    .filter(({ steps }) => steps <= Math.max(1, Math.floor(word.length / 3)))
+    .filter(({ steps }) => steps <= maxSteps)
     .sort((a, b) => a.steps - b.steps)
   if (nearest) return `; did you mean "${nearest.name}"?`
   return known.length > 0 && known.length <= MOST_KNOWN ? `; there are ${known.join(', ')}` : ''

@@ -15,7 +15,7 @@ const FACTORS_MS: Readonly<Record<string, number>> = {
  */
 export function parseDuration(text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1_000
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)]
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy)]
   if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)
     throw new KeelsonError(
       'INVALID_ARGUMENT',

@@ -129,7 +129,7 @@ function describe({ error, instanceLocation, keyword, keywordLocation }: OutputU
       : []
   }
   if (keyword === 'type') {
-    const expected = error.slice(error.indexOf('Expected ')).match(/\w+(?=")/g) ?? []
+    const expected = error.slice(error.indexOf('Expected ')).match(/\b\w+(?=")/g) ?? []
     return say(`must be ${expected.map((type) => TYPES[type] ?? type).join(' or ')}`)
   }
   return say(

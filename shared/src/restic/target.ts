@@ -18,7 +18,7 @@ const MAX_LISTING_BYTES = 256 * 2 ** 20
 
 /** The URL or absolute path of a file in a target. */
 export function locate({ location }: BackupTargetAccess, path: string): string {
-  return `${location.replace(/\/+$/, '')}/${path}`
+  return `${location.replace(/(?<!\/)\/+$/, '')}/${path}`
 }
 
 /** The names directly below `path`; empty if it does not exist. */

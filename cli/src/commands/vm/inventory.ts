@@ -2,11 +2,13 @@
  * `keelson vm inventory`: print VMs as an Ansible inventory. It has only names, labels and
  * allocated addresses. Their syntax excludes templates, which Ansible would evaluate.
  */
+
 import type { FloatingIp, Router, VirtualMachine } from '@keelson/shared/api'
 import { virtualMachinePhaseCodec } from '@keelson/shared/codec'
 import { isCode } from '@keelson/shared/errors'
 import { localName, qualifiedName } from '@keelson/shared/model'
 import { listAll } from '../../noun/index.ts'
+import { toJson } from '../../output/index.ts'
 import { defineVerb, type Session, text, type Verb } from '../../verb/index.ts'
 
 interface Host {
@@ -47,7 +49,7 @@ export const inventory: Verb = defineVerb({
     await session.print({
       json,
       names: existing.map(({ meta }) => `vm/${meta?.name}`),
-      human: () => `${JSON.stringify(json, undefined, 2)}\n`,
+      human: () => `${toJson(json, 2)}\n`,
     })
   },
 })

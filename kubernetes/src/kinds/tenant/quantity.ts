@@ -28,7 +28,7 @@ const UNITS: Readonly<Record<string, readonly [ten: number, binary: number]>> = 
  */
 export function quantityToInteger(quantity: number | string, parts = 1n): bigint {
   const [, whole = '', fraction = '', exponent = '0', unit = ''] =
-    /^\+?(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,3}))?([A-Za-z]*)$/.exec(String(quantity)) ?? []
+    /^\+?(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,3}))?([A-Za-z]*)$/.exec(String(quantity)) ?? []
   const powers = UNITS[unit.replace(/B$/, '')]
   if (!powers || whole + fraction === '')
     throw new KeelsonError(

@@ -44,7 +44,7 @@ function admitTargetSpec(spec: BackupTargetSpec): BackupTargetSpec {
     refuseField('spec.bandwidth_bytes_per_second', 'must be at least 1 KiB, or 0 for no limit')
   return {
     ...spec,
-    location: location.replace(/\/+$/, ''),
+    location: location.replace(/(?<!\/)\/+$/, ''),
     maxJobsPerNode: maxJobsPerNode || DEFAULT_JOBS,
   }
 }

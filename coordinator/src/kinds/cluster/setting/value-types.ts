@@ -100,7 +100,7 @@ export const BASE_URL: ValueType<string> = {
   parse(text) {
     const url = text.length <= 500 ? URL.parse(text) : null
     if (!url || !/^https?:$/.test(url.protocol)) return undefined
-    return url.href === url.origin + url.pathname ? url.href.replace(/\/+$/, '') : undefined
+    return url.href === url.origin + url.pathname ? url.href.replace(/(?<!\/)\/+$/, '') : undefined
   },
   format: String,
 }
