@@ -28,7 +28,10 @@ const ALWAYS_HIDDEN = /^(volume|vm|VM|machine|snapshot|tenant)/
 /** The query of an image's URL can hold a signature, and download errors quote it. */
 const URL_QUERY = /(https?:\/\/[^\s?]{1,2000})\?\S*/g
 
-type Words = ReadonlySet<string>
+/** Each word of a refusal costs several lookups, and it may quote a long value. */
+const MAX_REFUSAL_LENGTH = 2_000
+
+type Words = Pick<ReadonlySet<string>, 'has'>
 
 interface Telling {
   /** Whether node names are shown. Default true. */
@@ -52,20 +55,18 @@ export function redactNames(
     THINGS.some((kind) => part.table(kind).has(name) || part.table(kind).has(`${tenant}/${name}`))
   const hidden: readonly RecordKind[] = hosts ? THINGS : [...THINGS, 'node']
   function redact(name: string, kind = ''): string {
-    if (said.has(name) || isSeen(name)) return name
+    if (isSeen(name)) return name
     // What is gone by now may have been anybody's.
     const isHidden = ALWAYS_HIDDEN.test(kind) || hidden.some((one) => whole.table(one).has(name))
-    return isHidden ? UNTOLD : name
+    return isHidden && !said.has(name) ? UNTOLD : name
   }
   function redactQualified(id: string, kind: string): string {
     const [owner, name] = [scopeOf(id), localName(id)]
     // Also "n1/local" and "10.0.0.0/24".
     if (kind === '' && !whole.table('tenant').has(owner)) return `${redact(owner)}/${redact(name)}`
     const isKnown =
-      said.has(id) ||
-      isWithin(owner, tenant) ||
-      [...OWNED_KINDS.keys()].some((one) => part.table(one).has(id))
-    return isKnown ? id : UNTOLD
+      isWithin(owner, tenant) || [...OWNED_KINDS.keys()].some((one) => part.table(one).has(id))
+    return isKnown || said.has(id) ? id : UNTOLD
   }
   return text
     .replace(URL_QUERY, '$1')
@@ -99,10 +100,39 @@ const ABOUT_REQUESTS: readonly number[] = [
 function saidIn(request: unknown, code: number): Words {
   const { name, snapshot, volume } = request as Readonly<Record<string, unknown>>
   const said = ABOUT_REQUESTS.includes(code) ? request : { name, snapshot, volume }
-  const text = JSON.stringify(said, (_, value) =>
-    typeof value === 'bigint' ? String(value) : value,
-  )
-  const names = text.match(/[a-z0-9][-a-z0-9/]*/g) ?? []
+
+  // Most refusals have no hidden name, and need not search a large request.
+  let names: ReadonlySet<string> | undefined
+  return {
+    has(word) {
+      names ??= namesIn(said)
+      return names.has(word)
+    },
+  }
+}
+
+/** The keys and values of a message, without its bytes fields. */
+function textOf(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value)
+  if (value instanceof Uint8Array) return ''
+  if (Array.isArray(value)) return value.map(textOf).join(' ')
+  return textOf(Object.entries(value).filter(([, inner]) => inner !== undefined))
+}
+
+/** Drops the middle of a long text. It cuts between words: half a name would escape redaction. */
+function shortened(text: string): string {
+  if (text.length <= MAX_REFUSAL_LENGTH) return text
+
+  const half = MAX_REFUSAL_LENGTH / 2
+  const head = text.slice(0, half).split(' ').slice(0, -1)
+  const tail = text.slice(-half).split(' ').slice(1)
+  // A quoted name is recognized by the noun before it.
+  if (tail[0]?.startsWith('"')) tail.shift()
+  return [...head, UNTOLD, ...tail].join(' ')
+}
+
+function namesIn(request: unknown): ReadonlySet<string> {
+  const names = [...new Set(textOf(request).match(/[a-z0-9][-a-z0-9/]*/g))]
   return new Set(names.flatMap((one) => [one, ...one.split('/')]))
 }
 
@@ -136,7 +166,7 @@ export function redactRefusal(
     }
   const telling = { hosts: false, said: saidIn(request, code) }
   return {
-    message: withLocalNames(redactNames(message, reach, telling), reach),
+    message: withLocalNames(redactNames(shortened(message), reach, telling), reach),
     details: details
       .filter((line) => redactNames(line, reach, telling) === line)
       .map((line) => withLocalNames(line, reach)),

@@ -20,6 +20,7 @@ import {
   unusedNamespaceGrant,
 } from '../../../state/index.ts'
 import { formatQuotaAmount, limitedQuotaKeys, nearestQuota, quotaKeyLabel } from './quota.ts'
+import { shownAmounts } from './quota-names.ts'
 
 /** All zero: no usage, or no limit. */
 export const NO_AMOUNTS: TenantResources = { classStorageBytes: {}, devices: {}, extended: {} }
@@ -61,10 +62,10 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
     phase: isDeleting ? 'Deleting' : 'Active',
     conditions: conditionsOf(tenant, state),
     ancestors: tenantAncestry(name).slice(1).reverse(),
-    used: amountsToResources(used),
-    usedInTree: amountsToResources(tree),
-    reservedForChildren: amountsToResources(reserved),
-    available: amountsToResources(availableTo(state, name)),
+    used: amountsToResources(shownAmounts(used)),
+    usedInTree: amountsToResources(shownAmounts(tree)),
+    reservedForChildren: amountsToResources(shownAmounts(reserved)),
+    available: amountsToResources(shownAmounts(availableTo(state, name))),
     isolationLevel: effectiveIsolation(state, name),
     childCount: children.size,
   }

@@ -31,6 +31,7 @@ import {
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { NO_AMOUNTS, withoutUsageTotals } from './present.ts'
 import { formatQuotaAmount, quotaKeyLabel, refuseOverQuota } from './quota.ts'
+import { checkQuotaNames } from './quota-names.ts'
 
 /** The tenant of that name; the root exists from the start. */
 export function findTenant(state: StateView, name: string): RecordTypes['tenant'] {
@@ -73,6 +74,7 @@ function put(draft: Draft, tenant: Tenant): void {
 function checkQuota(state: StateView, name: string, before: Amounts, after: Amounts): void {
   const parent = parentTenant(name)
   if (parent === '') return
+  checkQuotaNames(state, name, before, after)
   for (const [key, quota] of after) {
     const load = state.tenancy.load(name, key)
     const more = Math.max(quota, load) - Math.max(before.get(key) ?? 0, load)
