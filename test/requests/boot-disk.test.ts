@@ -232,3 +232,90 @@ it('a password reset reaches the guest once, after all checks, and is not stored
   expect(stored).toContain('VirtualMachinePasswordReset')
   expect(stored).not.toContain(credentials.password)
 })
+
+describe('an operation that restarts the VM', () => {
+  it.each([
+    ['ReinstallVirtualMachine', { ...NEW, keepVolume: true }],
+    ['RescueVirtualMachine', NEW],
+    ['RollbackVirtualMachine', { ...WEB, snapshot: 'monday', restart: true }],
+  ])('%s succeeds over a lowered quota and on a cordoned node', async (method, request) => {
+    await createVm(1)
+    await run('CreateVmSnapshot', { name: 'monday', virtualMachine: 'web' })
+    await cluster.call('UpdateTenant', {
+      name: 'shop',
+      updateMask: 'quota.cpuMillis',
+      specPatch: { quota: { cpuMillis: 1 } },
+    })
+    const { node } = getVm().status
+
+    const operation = await begin(method, request)
+    await cluster.submit('UpdateNode', { name: node, schedulable: false })
+
+    expect(await finish(operation)).toMatchObject({ phase: 'Succeeded' })
+    expect(getVm().status).toMatchObject({ phase: 'Running', node })
+  })
+})
+
+describe('a temporary volume over the quota', () => {
+  it('fails a reinstall whose old disk has become protected', async () => {
+    await createVm(1, { storageBytes: 16 * MIB })
+    const operation = await begin('ReinstallVirtualMachine', NEW)
+    await expect(begin('ProtectVolume', { name: 'web-root-2', enabled: true })).rejects.toThrow(
+      'temporary disk',
+    )
+    await begin('ProtectVirtualMachine', { ...WEB, enabled: true })
+
+    expect((await finish(operation))?.message).toContain('no space for both boot volumes')
+    expect([volumes(), getVm().status.phase]).toEqual([ORIGINAL, 'Running'])
+  })
+
+  it('cannot be kept by a snapshot, and leaves no excess to a child tenant', async () => {
+    await createVm(1, { storageBytes: 24 * MIB })
+    await cluster.call('CreateTenant', { name: 'shop-dev', spec: { quota: { storageBytes: MIB } } })
+    const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: MIB } } }]
+    await cluster.call('CreateVirtualMachine', vm('db', { disks }), 'shop-dev')
+    await run('RescueVirtualMachine', NEW)
+
+    await expect(run('CreateSnapshot', { name: 's', volume: 'web-rescue' })).rejects.toThrow(
+      'temporary disk',
+    )
+    await expect(
+      cluster.call('RescueVirtualMachine', { ...NEW, name: 'db' }, 'shop-dev'),
+    ).rejects.toThrow('has a quota')
+  })
+})
+
+it('a reinstall names the scheduled snapshots that it deletes, and the others expire as usual', async () => {
+  await createVm(1)
+  const spec = { action: 'SCHEDULE_ACTION_SNAPSHOT', cron: '@yearly', keepLast: 2 }
+  await run('CreateSchedule', { name: 'h', spec })
+  const runSchedule = async (): Promise<readonly string[]> => {
+    await run('RunSchedule', { name: 'h' })
+    await cluster.wait(30)
+    return [...cluster.state.snapshots.sortedIds()]
+  }
+  const [data, root] = await runSchedule()
+
+  expect(
+    await cluster.call('ReinstallVirtualMachine', { ...NEW, dryRun: true }, 'shop'),
+  ).toMatchObject({
+    deletions: { volumes: ['web-root'], snapshots: [root!.replace('shop/', '')] },
+  })
+  await run('ReinstallVirtualMachine', NEW)
+
+  expect(await runSchedule()).toContain(data)
+  expect(await runSchedule()).not.toContain(data)
+})
+
+it('an update warns that new SSH keys do not reach the guest', async () => {
+  await createVm(1)
+  const request = {
+    ...WEB,
+    updateMask: 'cloudInit.sshKeys',
+    specPatch: { cloudInit: { sshKeys: [`${KEY} next`] } },
+  }
+
+  expect(await cluster.call('UpdateVirtualMachine', request, 'shop')).toMatchObject({
+    warning: expect.stringContaining('keelson vm rescue'),
+  })
+})

@@ -367,8 +367,12 @@ describe('an expendable VM snapshot', () => {
     await run('DeleteVirtualMachine', { name: 'web', keepVolumes: true })
   })
 
-  it('is deleted with any of its volumes', async () => {
+  it('keeps its other disks until the last of its volumes is deleted', async () => {
     await run('DeleteVolume', { name: 'web-data' })
+    await cluster.wait(10)
+    expect(ids('snapshot')).toEqual([expect.stringContaining('monday-root')])
+
+    await run('DeleteVolume', { name: 'web-root' })
     await cluster.wait(10)
     expect([...ids('snapshot'), ...ids('vmSnapshot')]).toEqual([])
   })

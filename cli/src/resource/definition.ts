@@ -95,6 +95,8 @@ export interface ManifestHandling {
   complete?(session: Session, written: Values, stored: Values): Promise<Values>
   /** The spec for `export`, with explicit values where an omitted field would get a default. */
   exported?(spec: Values): Values
+  /** The resources for `export`, updated with what other resources have become. */
+  current?(session: Session, items: readonly object[]): Promise<readonly object[]>
   /** Fields that the API requires and a manifest may leave out. */
   readonly defaults?: Values
   /** A warning about what creating one from this spec does not reproduce. */

@@ -25,17 +25,16 @@ function powerAction(
     commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name], { force }),
     async run({ meta: { name } }, _, dryRun) {
       const { spec, status } = (await callApi(getVirtualMachine, { name })).virtualMachine!
-      const isManual = spec.runPolicy === 'Manual' && status.engine?.name === 'libvirt'
-      if (runPolicy && !isManual)
-        await callApi(updateVirtualMachine, { name, runPolicy, dryRun, ...grace })
-      else
-        await callApi(powerVirtualMachine, {
-          name,
-          action,
-          seenStarts: status.starts ?? 0,
-          dryRun,
-          ...grace,
-        })
+      const isHeld = status.conditions.some(({ type }) => type === 'Held')
+      const isLibvirt = status.engine ? status.engine.name === 'libvirt' : isHeld
+
+      if (runPolicy && !(spec.runPolicy === 'Manual' && isLibvirt)) {
+        const request = { name, runPolicy, dryRun, ...grace }
+        return (await callApi(updateVirtualMachine, request)).warning ?? effect
+      }
+
+      const seenStarts = status.starts ?? 0
+      await callApi(powerVirtualMachine, { name, action, seenStarts, dryRun, ...grace })
       return effect
     },
   }

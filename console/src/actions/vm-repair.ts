@@ -10,6 +10,7 @@ import {
 import { cli, type Field, linesOf, shellQuote, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { importCatalogImage, useBootImageOptions } from './catalog-image.ts'
+import { withDeletedSnapshots } from './deletions.ts'
 
 const IMAGE_FIELD: Field = {
   name: 'image',
@@ -147,7 +148,7 @@ const REINSTALL: Action<VirtualMachine> = {
   commandOf: (vm, values) => imageCommand('vm reinstall', vm, values),
   run: withImport(async (vm, values, dryRun, { requestId = '' }) => {
     const { image = '', keep, keys } = values
-    const { deletedVolumes } = await callApi(reinstallVirtualMachine, {
+    const { deletedVolumes, deletions } = await callApi(reinstallVirtualMachine, {
       ...restartRequest(vm, values),
       image,
       sshKeys: linesOf(keys),
@@ -156,7 +157,10 @@ const REINSTALL: Action<VirtualMachine> = {
       dryRun,
     })
     const losses = deletedVolumes.map((volume) => `volume ${volume} is deleted`)
-    return [`gets a new boot disk with ${image}`, ...losses].join('; ')
+    return withDeletedSnapshots(
+      [`gets a new boot disk with ${image}`, ...losses].join('; '),
+      deletions,
+    )
   }),
 }
 

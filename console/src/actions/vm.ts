@@ -12,6 +12,7 @@ import {
 import { countWithNoun, humanizeName } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { withDeletedSnapshots } from './deletions.ts'
 import { labelsAction } from './labels.ts'
 import { protectionActions } from './protection.ts'
 import { RESIZE_VM } from './vm-edit.ts'
@@ -106,9 +107,12 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
     fieldsOf: () => [{ name: 'keep', label: 'Keep its volumes', kind: 'flag' }],
     async run({ meta }, { keep }, dryRun) {
       const question = { name: meta.name, keepVolumes: keep === 'yes', dryRun }
-      const { deletedVolumes } = await callApi(deleteVirtualMachine, question)
+      const { deletedVolumes, deletions } = await callApi(deleteVirtualMachine, question)
       if (deletedVolumes.length === 0) return 'its volumes stay'
-      return `with ${countWithNoun(deletedVolumes.length, 'volume')}: ${deletedVolumes.join(', ')}`
+      return withDeletedSnapshots(
+        `with ${countWithNoun(deletedVolumes.length, 'volume')}: ${deletedVolumes.join(', ')}`,
+        deletions,
+      )
     },
   },
 ]

@@ -27,6 +27,7 @@ import {
 import { bytes, countWithNoun } from '../format.ts'
 import { cli, useClassOptions } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
+import { withDeletedSnapshots } from './deletions.ts'
 import { IMAGE_FROM_VOLUME } from './image.ts'
 import { protectionActions } from './protection.ts'
 
@@ -108,8 +109,8 @@ const move: Action<Volume> = {
       dryRun,
       requireDetached: true,
     }
-    const { placementReport } = await callApi(moveReplica, question)
-    return place(placementReport, `away from ${from}`)
+    const { deletions, placementReport } = await callApi(moveReplica, question)
+    return withDeletedSnapshots(place(placementReport, `away from ${from}`), deletions)
   },
 }
 
@@ -186,8 +187,8 @@ const removeCopy: Action<Volume> = {
   commandOf: ({ meta }, { node }) => cli('volume replica remove', [meta.name], { node }),
   fieldsOf: (volumes) => [sharedNode('node', 'Replica on')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
-    await callApi(removeReplica, { volume: meta.name, node, dryRun })
-    return `removes the replica on ${node}`
+    const { deletions } = await callApi(removeReplica, { volume: meta.name, node, dryRun })
+    return withDeletedSnapshots(`removes the replica on ${node}`, deletions)
   },
 }
 
@@ -275,9 +276,12 @@ const remove: Action<Volume> = {
   commandOf: ({ meta }) => cli('volume delete', [meta.name]),
   loses: true,
   async run({ meta, spec, status }, _, dryRun) {
-    await callApi(deleteVolume, { name: meta.name, dryRun })
+    const { deletions } = await callApi(deleteVolume, { name: meta.name, dryRun })
     const copies = status.replicas.filter(isDiskful).length
-    return `${bytes(spec.sizeBytes)} with ${countWithNoun(copies, 'replica')}, permanently deleted`
+    return withDeletedSnapshots(
+      `${bytes(spec.sizeBytes)} with ${countWithNoun(copies, 'replica')}, permanently deleted`,
+      deletions,
+    )
   },
 }
 

@@ -4,7 +4,7 @@ import { type QueryResult, useQuery } from './queries.ts'
 
 /** The user. */
 export function useIdentity(): QueryResult<GetIdentityResponse> {
-  return useQuery(getIdentity, {})
+  return useQuery(getIdentity, {}, { on: ['tenant'] })
 }
 
 /** Why the user may not call a method; undefined if they may. */
@@ -13,6 +13,8 @@ export function whyForbidden(
   method: string,
 ): string | undefined {
   if (!who || who.methods.includes(method)) return undefined
+  if (who.readOnlyReason) return `Read-only, because ${who.readOnlyReason}`
+
   const limit =
     who.tenant === undefined ? `the role ${who.role}` : `a token of tenant ${who.tenant}`
   return `${who.user} has ${limit}, which does not permit this action`

@@ -57,6 +57,12 @@ function SignedIn() {
       <Sidebar current={page?.within ?? page?.name ?? ''} status={status} who={who} />
       <TopBar onFind={() => setAbove('palette')} who={who} />
       <main id="main" tabIndex={-1} class={lostAt === undefined ? '' : 'stale'} key={page?.name}>
+        {who?.readOnlyReason && (
+          <p class="note warn" role="status">
+            <strong>You can view your resources, but not change them</strong>, because{' '}
+            {who.readOnlyReason}
+          </p>
+        )}
         {page && who && <Guarded key={address.path.join('/')} page={page} {...address} />}
       </main>
       <Dock tab={tab} onTab={openTab} />

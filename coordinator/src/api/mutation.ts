@@ -1,5 +1,6 @@
 /** Authorizes a mutating API call and lets it submit commands as the caller. */
 import type { CallContext } from '@keelson/shared/grpc'
+import type { Deletions } from '@keelson/shared/model'
 import type { Admission, Command, CommandFields } from '../kinds/index.ts'
 import type { RequestConditions } from '../state/index.ts'
 import type { Committed } from '../store/commit/index.ts'
@@ -9,6 +10,8 @@ import type { CurrentTerm, Term } from './term.ts'
 /** A call whose commands carry conditions; see `changes/`. */
 export interface ConditionalContext extends CallContext {
   readonly conditions?: RequestConditions
+  /** Hears what the call's commands delete. */
+  readonly onDeletions?: (deletions: Deletions) => void
 }
 
 /** The context of a mutating call. */
@@ -31,12 +34,28 @@ export function authorizeMutation(
 ): MutationContext {
   const actor = requireWriteAccess(context)
   const present = current()
-  const { pipeline } = present
+  const pipeline = reportingDeletions(present.pipeline, context)
   const admission = stampingCaller(present.admission, context)
   return {
     actor,
-    term: { ...present, admission },
+    term: { ...present, admission, pipeline },
     submit: (type, fields) => pipeline.submit(admission.plain(type, actor, fields)),
+  }
+}
+
+function reportingDeletions(
+  pipeline: Term['pipeline'],
+  { onDeletions }: ConditionalContext,
+): Term['pipeline'] {
+  if (!onDeletions) return pipeline
+
+  return {
+    ...pipeline,
+    async submit(command) {
+      const committed = await pipeline.submit(command)
+      if (committed.outcome.deletions) onDeletions(committed.outcome.deletions)
+      return committed
+    },
   }
 }
 

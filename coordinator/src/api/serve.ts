@@ -45,6 +45,7 @@ import {
   operationHandlers,
   settingHandlers,
 } from './cluster/index.ts'
+import { withReportedDeletions } from './deletions.ts'
 import { withDurableNotFound } from './durable-not-found.ts'
 import { type Health, serveHealth } from './health.ts'
 import { labelHandlers } from './labels.ts'
@@ -166,7 +167,11 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
     for (const { path } of Object.values(service))
       if (path.startsWith(FOR_USERS)) names.add(rpcMethodName(path))
     const guarded = withTenantGuards(service, handlers, whole.current, (inner) =>
-      withQuotaReclaim(withPreconditions(service, inner, current), current, options.clock),
+      withQuotaReclaim(
+        withPreconditions(service, withReportedDeletions(service, inner), current),
+        current,
+        options.clock,
+      ),
     )
     server.serve(
       service,

@@ -15,6 +15,8 @@ import { withUsageCounted } from './cluster/tenant/usage.ts'
 import type { Command, CommandOf, Decision } from './common/command.ts'
 import { refuseStillDeleting } from './common/lookup.ts'
 import { enforceProtection } from './common/protection.ts'
+import { decideWithCopySpace } from './copy-space.ts'
+import { withDeletions } from './deletions.ts'
 import { withFormerNames } from './former-names.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
@@ -28,6 +30,7 @@ import { enforcePreconditions, withIdempotencyKey } from './request-conditions.t
 import { decideExpireRecords } from './retention.ts'
 import { decideRemoveTenant } from './tenant-removal.ts'
 import { enforceUniqueNames } from './unique-names.ts'
+import { protectTemporaryVolumes } from './vms/boot-disk/temporary-guard.ts'
 
 /** What concerns every kind. */
 const EVERY = {
@@ -60,12 +63,6 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
   ...KINDS.map(({ decisions }) => decisions),
 )
 
-/** These check the quota themselves, because they may exceed it by a temporary volume. */
-const CHECKS_OWN_QUOTA: ReadonlySet<Command['type']> = new Set([
-  'ReinstallVirtualMachine',
-  'RescueVirtualMachine',
-] as const)
-
 /**
  * The decision about a command on a state: the writes of one transaction, or a KeelsonError that
  * says why not. Pure; the same command on the same state decides the same.
@@ -76,7 +73,7 @@ export function decide(state: StateView, command: Command): Decision {
   // Node reports and controller repairs concern existing resources, so quotas do not apply.
   const isRequest = stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest
-    ? withConsent(state, command, decideChecked(state, command, true))
+    ? withConsent(state, command, withDeletions(state, decideChecked(state, command, true)))
     : decideUnchecked(state, command)
   const counted = withUsageCounted(state, stamp, decision)
   return withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
@@ -89,13 +86,14 @@ function decideUnchecked(state: StateView, command: Command): Decision {
 
 /** For the requests of users, and for what schedules do on their behalf. */
 function decideChecked(state: StateView, command: Command, hasQuota: boolean): Decision {
-  const decision = decideUnchecked(state, command)
+  const decision = decideWithCopySpace(state, (trial) => decideUnchecked(trial, command))
   enforceProtection(state, decision.writes)
   protectRestores(state, command, decision.writes)
   enforceUniqueNames(state, decision.writes)
   enforceIsolation(state, decision.writes)
   enforceTenantState(state, decision.writes)
-  if (hasQuota && !CHECKS_OWN_QUOTA.has(command.type)) enforceQuotas(state, decision.writes)
+  protectTemporaryVolumes(state, decision.writes)
+  if (hasQuota) enforceQuotas(state, decision.writes, decision.outcome.temporaryVolume)
   enforceLimits(state, decision.writes)
   refuseAllocations(state, decision.writes)
   return decision

@@ -90,6 +90,8 @@ const TABLE = {
   },
   verifying: { refuses: [], yieldsTo: [...REPLICA_CHANGES, 'resize', 'rollback'] },
   exporting: { refuses: ['export'], yieldsTo: ['move-replica'] },
+  /** A new boot disk gets its placement rules at the switch, so it must not move before. */
+  'awaiting-switch': { refuses: ['move-replica', 'add-replica'] },
   // VMs
   'copying-disk': { refuses: ['migrate', 'rollback', 'snapshot'] },
   'switching-disk': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'power'] },

@@ -5,7 +5,7 @@
 export * from './amounts.ts'
 export * from './boot-change.ts'
 export * from './cluster-state.ts'
-export { dataBytesOf } from './copy-bytes.ts'
+export * from './copy-bytes.ts'
 export * from './disk-import.ts'
 export * from './draft.ts'
 export * from './events.ts'
@@ -27,9 +27,11 @@ export * from './replication.ts'
 export * from './schema-versions.ts'
 export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
+export * from './temporary-volumes.ts'
 export {
   backupBytes,
   imageBytes,
+  incomingClassOf,
   ownResourceUsage,
   quotaUsedByRecord,
   type RecordUsage,

@@ -12,7 +12,7 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import { incomingBytesOf } from './copy-bytes.ts'
+import { incomingBytesOf, incomingSnapshotBytes } from './copy-bytes.ts'
 import { createMultimap, type Multimap } from './multimap.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import { poolId, type Write } from './records.ts'
@@ -193,7 +193,8 @@ function indexOf(kept: Kept): WritableNodeIndex {
       const promisedBytes = snapshotPromise(snapshot)
       const { allocatedBytes, phase } = replica
       const unmadeBytes = phase === 'Ready' ? 0 : promisedBytes
-      const item = { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes: 0, replicaCount: 0 }
+      const incomingBytes = incomingSnapshotBytes(snapshot, replica)
+      const item = { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes, replicaCount: 0 }
       add(poolId(replica.node, replica.pool), item, sign)
     }
   }

@@ -110,14 +110,25 @@ export function totalOwnUsage(standing: TenantAccount): Map<string, number> {
   return used
 }
 
+/** The storage class that a volume is being migrated to. It uses the quota of both meanwhile. */
+export function incomingClassOf({ spec, status }: Volume): string | undefined {
+  const next = status.migration?.spec.storageClass
+  return next && next !== spec.storageClass ? next : undefined
+}
+
 /** What a volume takes of its tenant; undefined for the operator's. */
-function useOfVolume({ meta, spec }: Volume): RecordUsage | undefined {
+function useOfVolume(volume: Volume): RecordUsage | undefined {
+  const { meta, spec } = volume
   const { kubernetes, tenant } = meta
   if (tenant === undefined) return undefined
   const { sizeBytes, storageClass } = spec
   const bytes = new Map([['storageBytes', sizeBytes]])
   if (storageClass !== '') bytes.set(classKey(storageClass), sizeBytes)
   const count = new Map([['volumes', 1]])
+
+  const incomingClass = incomingClassOf(volume)
+  if (incomingClass) count.set(classKey(incomingClass), sizeBytes)
+
   if (kubernetes) return { tenant, direct: count, drawn: bytes }
   return { tenant, direct: new Map([...bytes, ...count]), drawn: NOTHING }
 }

@@ -1450,6 +1450,7 @@ export interface DrainNodeResponse {
   readonly durationMs?: number
   readonly durationAssumed?: boolean
   readonly maintenanceUntil?: number
+  readonly deletions?: model.Deletions
 }
 
 export interface ReportEvictionResponse {
@@ -1597,6 +1598,7 @@ export interface MoveReplicaResponse {
   readonly volume?: model.Volume
   readonly operation: string
   readonly placementReport?: model.PlacementReport
+  readonly deletions?: model.Deletions
 }
 
 export interface MigrateVolumeResponse {
@@ -1604,10 +1606,12 @@ export interface MigrateVolumeResponse {
   readonly operation: string
   readonly summary: string
   readonly warnings: readonly string[]
+  readonly deletions?: model.Deletions
 }
 
 export interface DeleteVolumeResponse {
   readonly volume?: model.Volume
+  readonly deletions?: model.Deletions
 }
 
 export interface AttachVolumeResponse {
@@ -1626,6 +1630,7 @@ export interface AddReplicaResponse {
 
 export interface RemoveReplicaResponse {
   readonly volume?: model.Volume
+  readonly deletions?: model.Deletions
 }
 
 export interface VerifyVolumeResponse {
@@ -1775,6 +1780,7 @@ export interface WatchVirtualMachinesResponse {
 export interface UpdateVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly placementReport?: model.PlacementReport
+  readonly warning?: string
 }
 
 export interface PowerVirtualMachineResponse {
@@ -1786,11 +1792,13 @@ export interface MoveVirtualMachineResponse {
   readonly operation: string
   readonly placementReport?: model.PlacementReport
   readonly warnings: readonly string[]
+  readonly deletions?: model.Deletions
 }
 
 export interface DeleteVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly deletedVolumes: readonly string[]
+  readonly deletions?: model.Deletions
 }
 
 export interface RollbackVirtualMachineResponse {
@@ -1825,6 +1833,7 @@ export interface ReinstallVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
   readonly deletedVolumes: readonly string[]
+  readonly deletions?: model.Deletions
 }
 
 export interface RescueVirtualMachineResponse {
@@ -1835,6 +1844,7 @@ export interface RescueVirtualMachineResponse {
 export interface UnrescueVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
+  readonly deletions?: model.Deletions
 }
 
 export interface ResetVirtualMachinePasswordResponse {
@@ -2097,6 +2107,7 @@ export interface GetIdentityResponse {
   readonly tenant?: string
   readonly methods: readonly string[]
   readonly userToken?: model.UserToken
+  readonly readOnlyReason?: string
 }
 
 export interface CreateSignInCodeResponse {
@@ -2160,6 +2171,7 @@ export interface DrainDiskResponse {
   readonly steps: readonly model.DrainStep[]
   readonly blockers: readonly model.DrainBlocker[]
   readonly copyBytes: number
+  readonly deletions?: model.Deletions
 }
 
 export interface RestoreDiskResponse {
@@ -2474,6 +2486,7 @@ export interface WatchOperationsResponse {
 
 export interface CancelOperationResponse {
   readonly operation?: model.Operation
+  readonly deletions?: model.Deletions
 }
 
 export interface ExplainVolumeResponse {
@@ -2508,6 +2521,7 @@ export interface PlanRebalanceResponse {
 
 export interface ApplyRebalanceResponse {
   readonly rebalance?: model.Rebalance
+  readonly deletions?: model.Deletions
 }
 
 export interface GetRebalanceResponse {
@@ -3560,6 +3574,7 @@ const DrainNodeResponseShape: Shape = {
   durationMs: { maybe: 0 },
   durationAssumed: { maybe: false },
   maintenanceUntil: { maybe: TIME },
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const DrainStepShape: Shape = {
@@ -3572,6 +3587,11 @@ const DrainStepShape: Shape = {
 const DrainBlockerShape: Shape = {
   subject: '',
   reason: '',
+}
+
+const DeletionsShape: Shape = {
+  volumes: [''],
+  snapshots: [''],
 }
 
 const ReportEvictionResponseShape: Shape = {
@@ -4002,6 +4022,7 @@ const MoveReplicaResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   operation: '',
   placementReport: { maybe: () => PlacementReportShape },
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const MigrateVolumeResponseShape: Shape = {
@@ -4009,10 +4030,12 @@ const MigrateVolumeResponseShape: Shape = {
   operation: '',
   summary: '',
   warnings: [''],
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const DeleteVolumeResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const AttachVolumeResponseShape: Shape = {
@@ -4031,6 +4054,7 @@ const AddReplicaResponseShape: Shape = {
 
 const RemoveReplicaResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const VerifyVolumeResponseShape: Shape = {
@@ -4449,6 +4473,7 @@ const WatchVirtualMachinesResponseShape: Shape = {
 const UpdateVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   placementReport: { maybe: () => PlacementReportShape },
+  warning: { maybe: '' },
 }
 
 const PowerVirtualMachineResponseShape: Shape = {
@@ -4460,11 +4485,13 @@ const MoveVirtualMachineResponseShape: Shape = {
   operation: '',
   placementReport: { maybe: () => PlacementReportShape },
   warnings: [''],
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const DeleteVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   deletedVolumes: [''],
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const RollbackVirtualMachineResponseShape: Shape = {
@@ -4505,6 +4532,7 @@ const ReinstallVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
   deletedVolumes: [''],
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const RescueVirtualMachineResponseShape: Shape = {
@@ -4515,6 +4543,7 @@ const RescueVirtualMachineResponseShape: Shape = {
 const UnrescueVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const ResetVirtualMachinePasswordResponseShape: Shape = {
@@ -5092,6 +5121,7 @@ const GetIdentityResponseShape: Shape = {
   tenant: { maybe: '' },
   methods: [''],
   userToken: { maybe: () => UserTokenShape },
+  readOnlyReason: { maybe: '' },
 }
 
 const CreateSignInCodeResponseShape: Shape = {
@@ -5166,6 +5196,7 @@ const DrainDiskResponseShape: Shape = {
   steps: [() => DrainStepShape],
   blockers: [() => DrainBlockerShape],
   copyBytes: 0,
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const RestoreDiskResponseShape: Shape = {
@@ -5751,6 +5782,7 @@ const WatchOperationsResponseShape: Shape = {
 
 const CancelOperationResponseShape: Shape = {
   operation: { maybe: () => OperationShape },
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const ExplainVolumeResponseShape: Shape = {
@@ -5890,6 +5922,7 @@ const RebalancePlanShape: Shape = {
 
 const ApplyRebalanceResponseShape: Shape = {
   rebalance: { maybe: () => RebalanceShape },
+  deletions: { maybe: () => DeletionsShape },
 }
 
 const RebalanceShape: Shape = {

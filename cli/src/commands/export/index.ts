@@ -100,7 +100,9 @@ async function exportable(
   labelSelector: string,
 ): Promise<Item[]> {
   const { items } = await listAll<Item>(session, resource, { labelSelector })
-  return items.filter(
+  const current = ((await manifest?.current?.(session, items)) ?? items) as readonly Item[]
+
+  return current.filter(
     ({ meta }) =>
       !meta.deletionRequestedAt && !meta.kubernetes && !manifest?.isInternal?.(meta.name),
   )

@@ -92,8 +92,8 @@ export const rescue: Verb = defineVerb({
   args: NAME,
   flags: imageFlags,
   examples: [
-    'vm rescue web --image ubuntu-24.04',
-    'vm rescue web --image ubuntu-24.04 --ssh-key id_ed25519.pub --force',
+    'vm rescue web --image ubuntu-24-04',
+    'vm rescue web --image ubuntu-24-04 --ssh-key id_ed25519.pub --force',
   ],
   async run({ args: { name }, flags, session }) {
     const request = await imageRequest(session, name, flags)

@@ -18,6 +18,7 @@ import { importVms } from './import/index.ts'
 import { inventory } from './inventory.ts'
 import { vmKind } from './kind.ts'
 import { createFromManifest, exportedSpec } from './manifest.ts'
+import { withCurrentStorage, withStoredStorage } from './migrated-disks.ts'
 import { move } from './move.ts'
 import { restart, start, stop } from './power.ts'
 import { resetPassword } from './reset-password.ts'
@@ -67,6 +68,8 @@ export const vm = defineNoun(
       makes: volumesMade,
       create: createFromManifest,
       exported: exportedSpec,
+      current: withCurrentStorage,
+      complete: withStoredStorage,
     },
   },
   [

@@ -3,6 +3,7 @@ import {
   type AffinityRule,
   affinityTargetToJSON,
   type ComputeDemand,
+  type Condition,
   cpuPolicyToJSON,
   DiskBus,
   diskBusToJSON,
@@ -47,6 +48,11 @@ export function vmPhase({ status }: VirtualMachine): string {
   return enumLabel(virtualMachinePhaseToJSON(status?.phase ?? 0), 'VIRTUAL_MACHINE_PHASE_')
 }
 
+/** The condition of a VM that something keeps from running. */
+export function holdOf({ status }: VirtualMachine): Condition | undefined {
+  return status?.conditions.find(({ type }) => type === 'Held')
+}
+
 function runPolicy({ spec }: VirtualMachine): string {
   return enumLabel(runPolicyToJSON(spec?.runPolicy ?? 0), 'RUN_POLICY_')
 }
@@ -63,7 +69,11 @@ export const vmKind: Kind<VirtualMachine> = {
     { title: 'CPUS', cell: ({ spec }) => String(spec?.compute?.vcpus ?? ''), right: true },
     { title: 'MEMORY', cell: ({ spec }) => size(spec?.compute?.memoryBytes), right: true },
     { title: 'DISKS', cell: ({ spec }) => String(spec?.disks.length ?? 0), right: true },
-    { title: 'RUNS', cell: (vm) => runPolicy(vm) + (vm.status?.rescue ? ',Rescue' : '') },
+    {
+      title: 'RUNS',
+      cell: (vm) =>
+        runPolicy(vm) + (vm.status?.rescue ? ',Rescue' : '') + (holdOf(vm) ? ',Held' : ''),
+    },
     { title: 'ADDRESS', cell: mainAddress },
     { title: 'ENGINE', cell: ({ status }) => status?.engine?.name ?? '', wide: true },
     { title: 'MESSAGE', cell: ({ status }) => status?.engine?.message ?? '', wide: true },
@@ -78,6 +88,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ...identityFields(meta),
       ['Phase', phase, toneOf(phase)],
       ['Runs', runPolicy(vm)],
+      ...holdFields(vm),
       ...rescueFields(vm),
       ['Node', status?.node ?? ''],
       ['Migrating to', status?.targetNode ?? '', 'warning'],
@@ -130,6 +141,11 @@ function mainAddress({ status }: VirtualMachine): string {
 
 function evictionOf({ spec }: VirtualMachine): string {
   return evictionPolicyToJSON(spec?.evictionPolicy ?? 0)
+}
+
+function holdFields(vm: VirtualMachine): readonly Field[] {
+  const hold = holdOf(vm)
+  return hold ? [['Held', hold.message, 'warning']] : []
 }
 
 function rescueFields({ status }: VirtualMachine): readonly Field[] {

@@ -22,7 +22,7 @@ import {
   toggle,
   waitFlags,
 } from '../../verb/index.ts'
-import { vmKind } from './kind.ts'
+import { holdOf, vmKind } from './kind.ts'
 import { waitForRestart } from './wait.ts'
 
 const { getVirtualMachine, powerVirtualMachine, updateVirtualMachine } =
@@ -107,12 +107,14 @@ async function setRunning(
   const runPolicy = isRunning ? RunPolicy.RUN_POLICY_ALWAYS : RunPolicy.RUN_POLICY_HALTED
   const action = isRunning ? PowerAction.POWER_ACTION_START : PowerAction.POWER_ACTION_STOP
   const request = UpdateVirtualMachineRequest.fromPartial({ name, runPolicy, dryRun })
-  const response = isByHand(before)
+  const response: UpdateVirtualMachineResponse = isByHand(before)
     ? { virtualMachine: await power(session, before, action, options), placementReport: undefined }
     : await client.call(updateVirtualMachine, {
         ...request,
         graceSeconds: await graceSecondsOf(session, options),
       })
+  if (response.warning) session.progress.warn(response.warning)
+
   const json = UpdateVirtualMachineResponse.toJSON(response)
   const outcome = isRunning ? 'would be started' : 'would be stopped'
   if (dryRun) return session.print(outcomeView(`vm/${name}`, outcome, json))
@@ -134,8 +136,11 @@ export async function graceSecondsOf(
   return Math.ceil(graceMs / 1_000)
 }
 
-function isByHand({ spec, status }: VirtualMachine): boolean {
-  return spec?.runPolicy === RunPolicy.RUN_POLICY_MANUAL && status?.engine?.name === 'libvirt'
+function isByHand(vm: VirtualMachine): boolean {
+  const isLibvirt = vm.status?.engine
+    ? vm.status.engine.name === 'libvirt'
+    : holdOf(vm) !== undefined
+  return vm.spec?.runPolicy === RunPolicy.RUN_POLICY_MANUAL && isLibvirt
 }
 
 async function read(session: Session, name: string): Promise<VirtualMachine> {

@@ -70,7 +70,10 @@ export const update = defineVerb({
     ),
     label: labels('labels to set; may be repeated'),
     removeLabel: texts('key', 'labels to remove; may be repeated'),
-    file: text('file', 'YAML or JSON file that replaces the whole spec', { complete: 'file' }),
+    file: text('file', 'YAML or JSON file that replaces the whole spec', {
+      complete: 'file',
+      short: 'f',
+    }),
     ...mutationFlags,
   },
   examples: [
@@ -127,6 +130,8 @@ export const update = defineVerb({
       return updateIfSameSpec(vm, get, send)
     }
     const response = await (changesSpec ? sendSpec() : send(0n))
+    for (const line of response.warning?.split('\n') ?? []) session.progress.warn(line)
+
     if (!flags.dryRun) return tellChange(session, response, changesSpec)
     const json = UpdateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport

@@ -7,7 +7,7 @@ import {
 import { isCode } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { vmKind, vmPhase } from './kind.ts'
+import { holdOf, vmKind, vmPhase } from './kind.ts'
 
 const { VIRTUAL_MACHINE_PHASE_RUNNING, VIRTUAL_MACHINE_PHASE_STOPPED } = VirtualMachinePhase
 
@@ -21,7 +21,9 @@ function waitUntil(isReady: (vm: VirtualMachine) => boolean) {
       const { message = '', name = '' } = vm.status?.engine ?? {}
       return {
         summary: vmPhase(vm),
-        troubles: message === '' ? [] : [`${name} says: ${message}`],
+        troubles: [holdOf(vm)?.message ?? '', message && `${name} says: ${message}`].filter(
+          Boolean,
+        ),
       }
     },
   })

@@ -19,9 +19,9 @@ export const volumeManifest: ManifestHandling = {
     isClone(spec) ? 'was a clone and starts empty; keelson volume clone copies data' : undefined,
   verbs: {
     replicas: 'volume replica',
-    storageClass: 'volume clone',
-    nodes: 'volume move',
-    pool: 'volume move',
+    storageClass: 'volume migrate',
+    nodes: 'volume migrate',
+    pool: 'volume migrate',
   },
 }
 

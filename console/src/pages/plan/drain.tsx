@@ -5,6 +5,7 @@ import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
 import { countWithNoun } from '../../format.ts'
 import { routeHref } from '../../route.ts'
 import { ApprovePlanButton } from './approve.tsx'
+import { DeletedSnapshots } from './deleted-snapshots.tsx'
 import { PlanCosts, PlanMoves } from './moves.tsx'
 
 interface Props {
@@ -22,7 +23,7 @@ function Planned({ bytesPerSecond, node }: Props) {
   const answer = useQuery(drainNode, { name: node, dryRun: true })
   return (
     <QueryView of={answer} computes>
-      {({ blockers, expiresAt, planId = '', steps }) => {
+      {({ blockers, deletions, expiresAt, planId = '', steps }) => {
         const drain = async () => {
           await callApi(drainNode, { name: node, planId, bandwidthBytesPerSecond: bytesPerSecond })
           // What is left to plan would look like trouble: it waits for what has begun.
@@ -58,6 +59,7 @@ function Planned({ bytesPerSecond, node }: Props) {
                   Each replica is removed only after its replacement is in sync
                 </State>
               </li>
+              <DeletedSnapshots of={deletions} />
               {steps
                 .flatMap(({ warning }) => warning ?? [])
                 .map((warning) => (

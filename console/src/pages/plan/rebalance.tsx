@@ -14,6 +14,7 @@ import { Action, Bar, QueryView, Section, State } from '../../components/index.t
 import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
 import { bytes, countWithNoun } from '../../format.ts'
 import { ApprovePlanButton } from './approve.tsx'
+import { DeletedSnapshots } from './deleted-snapshots.tsx'
 import { PlanCosts, PlanMoves } from './moves.tsx'
 
 export function Rebalance({ bytesPerSecond }: { readonly bytesPerSecond: number }) {
@@ -44,6 +45,8 @@ function Planned({
   readonly again: () => void
 }) {
   const who = useIdentity().value
+  const canApply = plan.moves.length > 0 && who?.methods.includes('ApplyRebalance')
+  const dryRun = useQuery(applyRebalance, canApply ? { planId: plan.id, dryRun: true } : undefined)
   const restarts = plan.moves.filter(({ kind }) => kind === 'Restart').length
   const spread = `${plan.imbalanceBefore.toFixed(2)} → ${plan.imbalanceAfter.toFixed(2)}`
   if (plan.moves.length === 0)
@@ -66,6 +69,7 @@ function Planned({
         </ApprovePlanButton>
       </PlanCosts>
       <ul class="checks">
+        <DeletedSnapshots of={dryRun.value?.deletions} />
         <li>
           <State tone="ok">Each replica is removed only after its replacement is in sync</State>
         </li>

@@ -9,9 +9,12 @@ export function Conditions({ of }: { readonly of: readonly Condition[] }) {
   return (
     <>
       {of
-        .filter(({ message, status }) => status !== 'True' && message !== '')
+        .filter(
+          ({ message, status, type }) => (status !== 'True' || type === 'Held') && message !== '',
+        )
         .map(({ message, type }) => (
           <p key={type} class="note warn">
+            {type === 'Held' && 'This VM cannot run: '}
             {message}
           </p>
         ))}

@@ -37,6 +37,7 @@ const RESOURCES: readonly AnyResource[] = KINDS.flatMap(({ resource }) => resour
 const COMMENTS: ReadonlySet<string> = new Set([
   'deletedVolumes',
   'deletionPlan',
+  'deletions',
   'detachedVolumes',
   'diskPlans',
   'loginWarning',

@@ -13,7 +13,11 @@ import type { UserToken } from '@keelson/shared/model'
 import { createUserToken, parseUserToken, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Command } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
 import { requireReadAccess } from '../authorization.ts'
+import { isRead } from '../roles.ts'
+import { readOnlyError } from '../tenancy/index.ts'
+import { RULES } from '../tenancy/rules.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** What signing in needs. */
@@ -79,7 +83,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
         user: name,
         role: roleCodec.write(role),
         tenant,
-        methods: [...methodsOf(user)],
+        ...currentRights(whole, tenant, methodsOf(user)),
         userToken: token && userTokenCodec.write(token),
       }
     },
@@ -150,4 +154,15 @@ function userIn(context: CallContext): UserIdentity {
 /** The ID that names the session cookie. */
 export function cookieClusterId({ pipeline }: Term): string {
   return pipeline.state.cluster.get('info')?.clusterId ?? ''
+}
+
+/** A tenant that is suspended or being deleted can only read, sign in and sign out. */
+function currentRights(
+  state: StateView,
+  tenant: string | undefined,
+  methods: readonly string[],
+): { readonly methods: string[]; readonly readOnlyReason: string | undefined } {
+  const readOnlyReason = tenant === undefined ? undefined : readOnlyError(state, tenant)?.message
+  const allowed = methods.filter((one) => !readOnlyReason || isRead(one) || RULES[one] === 'open')
+  return { methods: allowed, readOnlyReason }
 }

@@ -34,6 +34,7 @@ export const NAME_FIELDS: FieldTable<Declaration> = mergeFields<Declaration>(DEC
   AffinityRule: { names: byAffinityTarget },
   VirtualMachineDemand: { volumes: VOLUME, networks: ref('use', 'network') },
   NetworkReservation: { network: ref('use', 'network') },
+  Deletions: { volumes: VOLUME, snapshots: ref('see', 'snapshot') },
   ImageCopy: { volume: VOLUME },
   ConfirmNodeOffResponse: { releasedVolumes: VOLUME, waitingVolumes: VOLUME, virtualMachines: VM },
   DeleteNodeResponse: { lostVolumes: VOLUME, degradedVolumes: VOLUME },

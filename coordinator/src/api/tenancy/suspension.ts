@@ -10,7 +10,11 @@ import { tenantOf } from './view.ts'
 /** PERMISSION_DENIED if the state of the caller's tenant excludes the method. */
 export function suspensionError(state: StateView, context: CallContext): KeelsonError | undefined {
   if (isRead(rpcMethodName(context.method))) return undefined
-  const tenant = tenantOf(context)
+  return readOnlyError(state, tenantOf(context))
+}
+
+/** The refusal of every change by the tenant's tokens; undefined if they may make changes. */
+export function readOnlyError(state: StateView, tenant: string): KeelsonError | undefined {
   if (deletingTenantOf(state, tenant) !== undefined)
     return new KeelsonError('PERMISSION_DENIED', `tenant "${tenant}" is being deleted`, {
       reason: 'deleting',

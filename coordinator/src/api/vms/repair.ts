@@ -29,7 +29,7 @@ export function repairHandlers(current: CurrentTerm): RepairHandlers {
     async reinstallVirtualMachine(request, context) {
       const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('ReinstallVirtualMachine', request)
-      const deletedVolumes = [...(committed.outcome.volumes ?? [])]
+      const deletedVolumes = [...(committed.outcome.deletions?.volumes ?? [])]
       return { ...responseOf(term, request, committed), deletedVolumes }
     },
 

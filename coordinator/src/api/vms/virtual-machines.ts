@@ -87,6 +87,7 @@ export function virtualMachineHandlers(
       return {
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         placementReport: reportOf(committed),
+        warning: committed.outcome.notes?.join('\n'),
       }
     },
 

@@ -3,10 +3,12 @@
  * and actor. The same command on the same state always gives the same writes.
  */
 import type {
+  Deletions,
   HardwareProfileSpec,
   Move,
   PlacementReport,
   TenantResources,
+  Volume,
 } from '@keelson/shared/model'
 
 import type { PoolLocation } from '../../placement/index.ts'
@@ -134,6 +136,10 @@ export interface DecisionOutcome {
   readonly diskTask?: string
   /** Volumes that are deleted with a VM, or detached from it. */
   readonly volumes?: readonly string[]
+  /** A volume that the operation deletes again, and that may exceed the quota until then. */
+  readonly temporaryVolume?: Volume | undefined
+  /** What a user's request deletes, now or through its operation. `decide` adds it. */
+  readonly deletions?: Deletions
   /** The plan for draining a node or pool. */
   readonly drain?: DrainPlan
   /** The resources lost with a node. */

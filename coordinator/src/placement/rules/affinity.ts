@@ -12,7 +12,7 @@ import {
   type PlacementRules,
   parseSelector,
 } from '@keelson/shared/model'
-import type { ReadonlyTable } from '../../state/index.ts'
+import { type ReadonlyTable, successorOf } from '../../state/index.ts'
 import { constrainsOthers, type FleetView, type Rule } from '../view/index.ts'
 import { abbreviateNames, type Preference } from './node-rules.ts'
 
@@ -29,6 +29,8 @@ export interface AffinitySubject {
 /** A subject with the rows of its nodes. */
 export interface PlacedAffinitySubject extends AffinitySubject {
   readonly nodes: readonly number[]
+  /** The nodes that it keeps after a running operation. What joins it must go there. */
+  readonly destination?: readonly number[]
   /** The reservation of a VM that is not in the state yet. */
   readonly reserved?: HostReservation
 }
@@ -119,8 +121,15 @@ export function findAffinitySubject(
   if (kind === 'Volume') {
     const record = state.volumes.get(name)
     if (!record) return undefined
-    const nodes = (fleet.volumes.get(name)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
-    return { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES, nodes }
+
+    const nodesOf = (volume: string): number[] =>
+      (fleet.volumes.get(volume)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
+    const subject = { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES }
+    const successor = successorOf(state, record)
+    if (successor === undefined) return { ...subject, nodes: nodesOf(name) }
+
+    const destination = nodesOf(successor)
+    return { ...subject, nodes: [...new Set([...nodesOf(name), ...destination])], destination }
   }
   const record = state.virtualMachines.get(name)
   if (!record) return undefined
@@ -129,6 +138,10 @@ export function findAffinitySubject(
     .map((node) => fleet.nodeRow(node))
     .filter((node) => node >= 0)
   return { kind, ...identityOf(record.meta), rules: record.spec.rules, nodes }
+}
+
+function atDestination(subject: PlacedAffinitySubject): PlacedAffinitySubject {
+  return subject.destination ? { ...subject, nodes: subject.destination } : subject
 }
 
 function identityOf({ labels, name, tenant = '' }: ObjectMeta) {
@@ -197,7 +210,9 @@ function affinityRule(
   shared: boolean,
 ): NeighbourRule | undefined {
   const { failureDomain: label, names, relation, target } = affinity
-  const placed = targets.filter(({ nodes }) => nodes.length > 0)
+  const placed = (relation === 'Together' ? targets.map(atDestination) : targets).filter(
+    ({ nodes }) => nodes.length > 0,
+  )
   if (placed.length === 0) return undefined
   const domains = view.domains(label, shared)
   const domainsOf = (things: readonly PlacedAffinitySubject[]) =>
@@ -297,7 +312,7 @@ function groupRule(
   const { failureDomain: label, maximumPerDomain, name, relation } = group
   const domains = view.domains(label, shared)
   const counts = new Map<number, number>()
-  for (const { nodes } of members)
+  for (const { nodes } of relation === 'Together' ? members.map(atDestination) : members)
     for (const domain of new Set(nodes.map((node) => domains[node]!)))
       counts.set(domain, (counts.get(domain) ?? 0) + 1)
   if (relation === 'Together' && counts.size === 0) return undefined

@@ -1,6 +1,11 @@
 /** The node restrictions and isolation that a tenant imposes on all its VMs and volumes. */
-import { type IsolationLevel, type PlacementRules, tenantAncestry } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import {
+  type IsolationLevel,
+  isImageCopy,
+  type PlacementRules,
+  tenantAncestry,
+} from '@keelson/shared/model'
+import { ownerVolumeOf, type StateView } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 
@@ -76,7 +81,7 @@ export function volumeIsolation(
   { pools, state }: FleetView,
   { name, tenant }: { readonly name: string; readonly tenant: string },
 ): Rule[] {
-  if (state.tenancy.isolated.size === 0) return []
+  if (state.tenancy.isolated.size === 0 || isImageCopy(name)) return []
   const own = boundariesOf(state, tenant, 'Volume')
   return [
     {
@@ -85,12 +90,16 @@ export function volumeIsolation(
         const { meta, spec } = pools[row]!.pool
         const strangers = [...state.nodeIndex.volumesOn(spec.node)].filter((volume) => {
           const record = state.volumes.get(volume)
+          // A cached image is in the pool only for the volumes that are created from it there.
+          if (!record || isImageCopy(volume)) return false
+
+          const owner = ownerVolumeOf(state, record).meta
           return (
-            volume !== name &&
-            record?.status.replicas.some(
+            owner.name !== name &&
+            record.status.replicas.some(
               (replica) => replica.node === spec.node && replica.pool === meta.name,
             ) &&
-            boundariesOf(state, record.meta.tenant ?? '', 'Volume') !== own
+            boundariesOf(state, owner.tenant ?? '', 'Volume') !== own
           )
         })
         return refusal(strangers.length, 'pool', 'volume')

@@ -217,7 +217,12 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
       prepare: VM,
       start: [
         ({ run }) =>
-          run('MoveVirtualMachine', 'web', { name: 'web', toNode: 'b', withLocalDisks: true }),
+          run('MoveVirtualMachine', 'web', {
+            name: 'web',
+            toNode: 'b',
+            withLocalDisks: true,
+            leaveSnapshots: true,
+          }),
       ],
     },
   ],

@@ -34,3 +34,8 @@ export const conditionCodec = to.record<pb.Condition, model.Condition>({
   message: to.text,
   lastTransitionAt: to.time,
 })
+
+export const deletionsCodec = to.record<pb.Deletions, model.Deletions>({
+  volumes: to.texts,
+  snapshots: to.texts,
+})

@@ -66,3 +66,14 @@ export interface Condition {
   /** When status last changed. */
   readonly lastTransitionAt: number
 }
+
+/**
+ * The volumes and snapshots that a request deletes, at once or through its operation. A dry run
+ * names the same ones. Scheduled snapshots that are taken while the operation runs can follow.
+ */
+export interface Deletions {
+  /** Names of the volumes. */
+  readonly volumes: readonly string[]
+  /** Names of the volume snapshots, including those that are part of a VM snapshot. */
+  readonly snapshots: readonly string[]
+}

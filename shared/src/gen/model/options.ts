@@ -167,6 +167,7 @@ export const FIELD_REFERENCES = {
   CreateVmSnapshotRequest: {"virtualMachine":"VirtualMachine"},
   DeleteNodeResponse: {"lostVolumes":"Volume","degradedVolumes":"Volume"},
   DeleteVirtualMachineResponse: {"deletedVolumes":"Volume"},
+  Deletions: {"volumes":"Volume","snapshots":"Snapshot"},
   DetachVolumeRequest: {"volume":"Volume"},
   ExplainVirtualMachineRequest: {"name":"VirtualMachine"},
   ExplainVolumeRequest: {"name":"Volume"},

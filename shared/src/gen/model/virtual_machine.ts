@@ -267,7 +267,7 @@ export interface VirtualMachineStatus {
   readonly phase: VirtualMachinePhase
   /**
    * "Ready", "Placed", "LiveMigratable", and "Compliant" (whether the placement still satisfies the
-   * rules).
+   * rules). "Held" is present while something keeps the VM from running, such as a suspension.
    */
   readonly conditions: readonly Condition[]
   /** Node it is placed on; empty if it is not placed. */

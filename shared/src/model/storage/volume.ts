@@ -47,7 +47,7 @@ export interface Replica extends contract.Replica {
   readonly quorumHistory?: QuorumHistory
   /** The content that the node has to delete when it returns, because it missed a rollback. */
   readonly staleContentUid?: string
-  /** What the replica will take in its pool after a storage migration or a planned move. */
+  /** What the replica will take in its pool once its first data has been copied. */
   readonly expectedBytes?: number
 }
 

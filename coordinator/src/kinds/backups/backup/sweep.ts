@@ -78,6 +78,11 @@ function isGone(state: StateView, { meta, status }: Volume): boolean {
   return isEmpty && meta.deletionRequestedAt !== undefined
 }
 
+/** A scheduled snapshot does not move: each copy lasts as long as the replica in its pool. */
+export function keepsScheduledCopy(volume: Volume, copy: SnapshotReplica): boolean {
+  return volume.meta.deletionRequestedAt === undefined && hasReplicaAt(volume, copy)
+}
+
 function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
   const all = [...state.nodeIndex.snapshotsOf(volume.meta.name)].map(
     (id) => state.snapshots.get(id)!,
@@ -87,7 +92,7 @@ function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
     const kept = copies.filter((copy) =>
       isBackupSnapshot(snapshot)
         ? isNeededByBackup(state, volume, snapshot, copy, all)
-        : volume.meta.deletionRequestedAt === undefined && hasReplicaAt(volume, copy),
+        : keepsScheduledCopy(volume, copy),
     )
     const mustWait = kept.length > 0 && isConsistencyGroupOpen(snapshot)
     if (kept.length === copies.length || mustWait || restoreInProgress(state, snapshot)) return []

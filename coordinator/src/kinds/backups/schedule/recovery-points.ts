@@ -14,6 +14,7 @@ import {
   type VmSnapshot,
 } from '@keelson/shared/model'
 import { createGrouping, type StateView } from '../../../state/index.ts'
+import { isPartial } from '../../vms/vm-snapshot/status.ts'
 import { SCHEDULE_LABEL } from '../backup-job/records.ts'
 import type { ScheduleRecord } from './records.ts'
 import { expiredPoints, type RecoveryPoint } from './retention.ts'
@@ -40,6 +41,10 @@ export function goodBackups(state: StateView, { meta }: Source, target = ''): Ba
 }
 
 type Stored = Backup | Snapshot | VmSnapshot
+
+function isVmSnapshot(record: Stored): record is VmSnapshot {
+  return 'vmUid' in record.status
+}
 
 function healthOf({ status }: Stored): SourceRecoveryPoint['health'] {
   if (status.phase === 'Ready') return 'damaged' in status && status.damaged ? 'Damaged' : 'Good'
@@ -73,7 +78,8 @@ export function recoveryPointsOf(
       meta: record.meta,
       createdAt: record.meta.createdAt,
       orderedAt: 'orderedAt' in record.status ? record.status.orderedAt : undefined,
-      health: healthOf(record),
+      // The other disks of a VM snapshot that has lost one stay until it expires.
+      health: isVmSnapshot(record) && isPartial(state, record) ? 'Good' : healthOf(record),
       message: messageOf(record),
     }))
 }

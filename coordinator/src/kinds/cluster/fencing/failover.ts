@@ -4,6 +4,7 @@ import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/mo
 import { sharesVolume } from '../../../placement/index.ts'
 import { keepsMajority, needsQuorum, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
+import { findVmHold } from '../../common/vm-holds.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { placeExistingVm } from '../../vms/vm/place.ts'
@@ -28,7 +29,7 @@ export function verdictOnLoss(
   hasCapacity: () => boolean,
 ): FailoverVerdict {
   const { node } = vm.status
-  const immovable = whyNotMovable(vm)
+  const immovable = whyNotMovable(state, vm)
   if (immovable) return no('NotMovable', immovable)
   const unreplicated = whyNotReplicated(state, vm)
   if (unreplicated) return no('NotReplicated', unreplicated)
@@ -50,12 +51,13 @@ function no(reason: string, message: string): FailoverVerdict {
   return { automatic: false, reason, message }
 }
 
-function whyNotMovable({ meta, spec, status }: VirtualMachine): string | undefined {
+function whyNotMovable(state: StateView, vm: VirtualMachine): string | undefined {
+  const { meta, spec, status } = vm
   if (meta.deletionRequestedAt !== undefined) return 'it is being deleted'
   if (!needsPlacement(spec)) return 'it is being stopped'
   if (spec.rules.pinned) return 'it is pinned to its node'
   if (spec.evictionPolicy === 'Block') return 'its eviction policy is Block'
-  return status.engine ? undefined : 'it has not started yet'
+  return status.engine ? undefined : (findVmHold(state, vm)?.message ?? 'it has not started yet')
 }
 
 function whyNotReplicated(state: StateView, { status }: VirtualMachine): string | undefined {

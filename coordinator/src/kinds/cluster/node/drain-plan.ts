@@ -11,11 +11,13 @@ import {
   dataBytesOf,
   poolId,
   type StateView,
+  snapshotDataBytes,
   type Write,
 } from '../../../state/index.ts'
 import type { DrainPlan, Stamp } from '../../common/command.ts'
 import { findNode, findPool } from '../../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../../storage/replica/busy.ts'
+import { followsItsDisks } from '../../storage/replica/offline-move.ts'
 import { snapshotsOn } from '../../storage/replica/snapshot-copies.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import {
@@ -89,7 +91,12 @@ export function whyDrainPlanStale(
     const vm = move.kind !== 'Replica' && trial.virtualMachines.get(moveSubjectName(move))
     return vm && needsDiskMoves(trial, vm) ? localVolumesOf(trial, vm).map(volumeSubject) : []
   })
-  const others = things.filter((subject) => !shown.has(subject) && !takenAlong.includes(subject))
+  const others = things.filter(
+    (subject) =>
+      !shown.has(subject) &&
+      !takenAlong.includes(subject) &&
+      !leavesWithDisks(trial, subject, emptied),
+  )
   if (others.length > 0)
     return `the plan does not include ${summarizeBlockers(others, () => undefined)}`
   for (const move of moves) {
@@ -135,7 +142,7 @@ export function simulateDrain(
   /** For each volume, the move of the VM that uses it, which comes first. */
   const users = new Map<string, number>()
   for (const subject of workloadsOn(trial, emptied)) {
-    if (hasLeftWithVm(trial, subject, node)) continue
+    if (hasLeftWithVm(trial, subject, node) || leavesWithDisks(trial, subject, emptied)) continue
     if (moves.length === MAXIMUM_MOVES) {
       blockers.push({
         subject,
@@ -159,6 +166,12 @@ export function simulateDrain(
   }
   const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
   return { moves, blockers, copiedBytes }
+}
+
+/** A held VM with unreplicated disks needs no move of its own: the first disk takes it along. */
+function leavesWithDisks(trial: StateView, subject: string, { vmsOnly }: DrainTarget): boolean {
+  const vm = subject.startsWith('vm/') && trial.virtualMachines.get(moveSubjectName({ subject }))
+  return !!vm && !vmsOnly && followsItsDisks(trial, vm)
 }
 
 /** Whether an earlier move of the plan takes the volume along, and leaves no snapshot of it. */
@@ -275,7 +288,13 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
   const volume = draft.get('volume', name)
   if (!volume) return []
   const { move: made, ...status } = volume.status
-  const expectedBytes = dataBytesOf(volume)
+  const following = snapshotsOn(draft.state, volume, move.fromNode).filter(({ meta }) =>
+    made?.transfer?.snapshotUids.includes(meta.uid),
+  )
+  const expectedBytes = following.reduce(
+    (sum, one) => sum + snapshotDataBytes(one),
+    dataBytesOf(volume),
+  )
   const replicas = status.replicas
     .filter(({ node }) => node !== made?.fromNode)
     .map((one) =>
@@ -301,7 +320,8 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
       value: { ...snapshot, status: { ...status, replicas: copies } },
     }
   })
-  return [moved, ...snapshots]
+  const heldVms = draft.decision({}).writes.filter(({ kind }) => kind === 'virtualMachine')
+  return [moved, ...snapshots, ...heldVms]
 }
 
 /** Where a move that has begun in the draft goes. */

@@ -90,9 +90,9 @@ function duplicateMacs(state: StateView, { meta, status }: VirtualMachine): read
     }))
 }
 
-function forbiddenClass(state: StateView, { meta, spec }: Volume): readonly Violation[] {
+function forbiddenClass(state: StateView, { meta, spec, status }: Volume): readonly Violation[] {
   const { name, tenant = '' } = meta
-  const { sizeBytes, storageClass } = spec
+  const { sizeBytes, storageClass } = status.migration?.spec ?? spec
   const allowed = allowedClasses(state, tenant)
   if (!allowed || allowed.has(storageClass)) return []
   if (storageClass === '' && name.endsWith('-firmware') && sizeBytes <= MAX_FIRMWARE_BYTES)

@@ -1,7 +1,7 @@
 /** Enforces tenant quotas on the writes of each transaction, whatever the command or caller. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { formatSize, tenantAncestry } from '@keelson/shared/model'
+import { formatSize, tenantAncestry, type Volume } from '@keelson/shared/model'
 import {
   type Amounts,
   addAmounts,
@@ -31,8 +31,17 @@ export function reclaimableShortage(error: unknown): QuotaShortage | undefined {
   return error instanceof KeelsonError ? SHORTAGES.get(error) : undefined
 }
 
-/** RESOURCE_EXHAUSTED if writes make a tenant use more than its quotas and its ancestors' allow. */
-export function enforceQuotas(state: StateView, writes: readonly Write[]): void {
+/**
+ * RESOURCE_EXHAUSTED if writes make a tenant use more than its quotas and its ancestors' allow.
+ * `temporary` is a volume that the request's operation deletes again. It may exceed a quota, unless
+ * the tenant or an ancestor is over its own already: a whole tree has one such excess at most.
+ */
+export function enforceQuotas(
+  state: StateView,
+  writes: readonly Write[],
+  temporary?: Volume,
+): void {
+  const freed = quotaUsedByRecord({ kind: 'volume', value: temporary })
   const grown = new Map<string, { direct: Map<string, number>; drawn: Map<string, number> }>()
   const count = (use: RecordUsage | undefined, sign: 1 | -1) => {
     if (!use) return
@@ -56,7 +65,9 @@ export function enforceQuotas(state: StateView, writes: readonly Write[]): void 
         direct: plus(standing.direct, direct, key),
         drawn: plus(standing.drawn, drawn, key),
       }
-      const more = ownResourceUsage(after, key) - ownResourceUsage(standing, key)
+      const hasCredit = freed?.tenant === tenant && !isOverQuota(state, tenant, key)
+      const credit = hasCredit ? (freed.direct.get(key) ?? 0) : 0
+      const more = ownResourceUsage(after, key) - ownResourceUsage(standing, key) - credit
       if (more <= 0) continue
       refuseDeviceAlias(state, tenant, key)
       const quota = `${nearestQuota(state, tenant, key)?.tenant} ${key}`
@@ -64,6 +75,20 @@ export function enforceQuotas(state: StateView, writes: readonly Write[]): void 
       refuseOverQuota(state, tenant, key, needed.get(quota)!)
     }
   }
+}
+
+function isOverQuota({ tenancy }: StateView, tenant: string, key: string): boolean {
+  return tenantAncestry(tenant).some(
+    (name) => tenancy.load(name, key) > (tenancy.standing(name).quota.get(key) ?? Infinity),
+  )
+}
+
+/** Whether the volume counts toward a quota that is exceeded. */
+export function exceedsQuota(state: StateView, volume: Volume): boolean {
+  const use = quotaUsedByRecord({ kind: 'volume', value: volume })
+  if (!use) return false
+
+  return [...use.direct.keys()].some((key) => (nearestQuota(state, use.tenant, key)?.left ?? 0) < 0)
 }
 
 /** Placement takes "vendor.com.gpu" for "vendor.com/gpu", which would escape its quota. */

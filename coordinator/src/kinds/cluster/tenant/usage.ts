@@ -2,11 +2,15 @@
  * What tenants used over time, for billing: amounts times hours, added up by day. Usage
  * is counted periodically and just before it changes, so it is constant between two counts.
  */
-import { ROOT_TENANT, sameData, type TenantUsage } from '@keelson/shared/model'
+import { ROOT_TENANT, sameData, type TenantUsage, type Volume } from '@keelson/shared/model'
 import {
   type Amounts,
+  addAmounts,
+  classKey,
   createDraft,
+  createSelection,
   type Draft,
+  incomingClassOf,
   MAXIMUM_WRITES,
   quotaUsedByRecord,
   type RecordUsage,
@@ -85,12 +89,23 @@ function billedTenant(state: StateView, write: Write): string | undefined {
   return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
 }
 
+const changingClass = createSelection((volume: Volume) => incomingClassOf(volume) !== undefined)
+
+/** A storage migration reserves the quota of its target class, which is billed after the switch. */
+function billedUsage(state: StateView, tenant: string): Map<string, number> {
+  const used = totalOwnUsage(state.tenancy.standing(tenant))
+
+  for (const volume of changingClass(state.volumes)) {
+    if (volume.meta.tenant !== tenant) continue
+    addAmounts(used, new Map([[classKey(incomingClassOf(volume)!), volume.spec.sizeBytes]]), -1)
+  }
+  return new Map([...used].filter(([key]) => isBilled(key)))
+}
+
 function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void {
   const { stamp, state } = draft
   const newest = newestMonth(state, tenant)
-  const used = new Map(
-    [...totalOwnUsage(state.tenancy.standing(tenant))].filter(([key]) => isBilled(key)),
-  )
+  const used = billedUsage(state, tenant)
   const isUsing = used.size > 0
   let from = isUsing && newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
   do {

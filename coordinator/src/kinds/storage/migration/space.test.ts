@@ -2,7 +2,12 @@
 import type { StoragePool } from '@keelson/shared/model'
 import { SPARSE_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import { describe, expect, it } from 'vitest'
-import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
+import {
+  type ModelCluster,
+  prepareCluster,
+  runSteps,
+  SCENARIOS,
+} from '../../../testing/operations/index.ts'
 import { diskCopyOrderOf } from './on-nodes.ts'
 
 const GIB = 2 ** 30
@@ -154,4 +159,62 @@ describe('an agent without sparse copies', () => {
     const { drain } = cluster.run('DrainNode', 'a', { node: 'a', concurrency: 0, dryRun: true })
     expect(drain?.moves).toMatchObject([{ warning: expect.stringMatching(NOT_THIN) }])
   })
+})
+
+describe('a new volume with data', () => {
+  it('needs no space for a copy-on-write clone, and twice its data for a full one', async () => {
+    const cluster = await prepare('a/p', 24, [])
+    await cluster.script('volume clone x --to shared')
+
+    setPool(cluster, 'a/p', { reflink: false })
+    await expect(cluster.script('volume clone y --to full')).rejects.toThrow(
+      'the copy needs 20 GiB',
+    )
+
+    setPool(cluster, 'a/p', { freeBytes: 25 * GIB })
+    await cluster.script('volume clone y --to full')
+    expect(cluster.state.nodeIndex.candidate('a/p')?.incomingBytes).toBe(20 * GIB)
+
+    cluster.settle()
+    expect(cluster.state.nodeIndex.candidate('a/p')?.incomingBytes).toBe(0)
+  })
+
+  it('gets its second replica in the only pool with space, and reserves that', async () => {
+    const cluster = await prepare('e/p', 20, [])
+    await cluster.script('volume clone x --to first --replicas 2')
+
+    expect(cluster.state.nodeIndex.candidate('e/p')?.incomingBytes).toBe(10 * GIB)
+    await expect(cluster.script('volume clone y --to second --replicas 2')).rejects.toThrow(
+      'does not fit',
+    )
+  })
+
+  it.each(['BackupRestore', 'VirtualMachineImport'] as const)(
+    'reserves space during a %s',
+    async (kind) => {
+      const [scenario] = SCENARIOS[kind]
+      const cluster = await prepareCluster(scenario)
+      const isReserved = (): boolean =>
+        cluster.state.nodeIndex.candidates().some((one) => one.incomingBytes > 0)
+
+      await runSteps(cluster, scenario.start)
+      expect(isReserved()).toBe(true)
+
+      cluster.settle()
+      expect(isReserved()).toBe(false)
+    },
+  )
+})
+
+it('a move needs space for the snapshots that it transfers, and reserves it', async () => {
+  const cluster = await prepare('b/p', 0, [])
+  await cluster.script('snapshot create s --volume x')
+  cluster.settle()
+
+  setPool(cluster, 'b/p', { freeBytes: 14 * GIB })
+  await expect(cluster.script('volume move x --from a --to b')).rejects.toThrow('copy-space')
+
+  setPool(cluster, 'b/p', { freeBytes: 15 * GIB })
+  await cluster.script('volume move x --from a --to b')
+  expect(cluster.state.nodeIndex.candidate('b/p')?.incomingBytes).toBe(10 * GIB)
 })

@@ -81,7 +81,12 @@ export function whyPoolTooFull(
   // The data is there already, and a failure during the switch could cost the guest a restart.
   if (stage === 'Switching' || copyState === 'Complete') return undefined
 
-  const policy = policyOf(state, { ...volume, spec })
+  return whyReserveIsUsed(state, { ...target, meta: volume.meta, spec })
+}
+
+/** Names a thin pool of the volume that has less free space than copies must leave. */
+export function whyReserveIsUsed(state: StateView, target: Volume): string | undefined {
+  const policy = policyOf(state, target)
   const full = thinPoolsOf(state, target).find(
     (one) => one.pool.status.phase === 'Ready' && one.freeBytes < copyReserveBytes(one, policy),
   )

@@ -12,7 +12,6 @@ import {
 import { preemptOperations, requireNoConflict, startOperation } from '../../../operations/index.ts'
 import { brokenVolumeRules } from '../../../placement/index.ts'
 import { createDraft, createTrialState, type Draft, type StateView } from '../../../state/index.ts'
-import { enforceQuotas } from '../../cluster/tenant/quota.ts'
 import { type CommandOf, type Decision, findVolume } from '../../common/index.ts'
 import { newMeta } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
@@ -64,7 +63,6 @@ export function decideMigrateVolume(
   if (vm !== undefined)
     requireNoConflict(state, `vm/${vm}`, 'migrate', 'cannot have a disk migrated')
   requireReachable(state, migrated)
-  enforceQuotas(state, [{ kind: 'volume', id: name, value: migrated }])
   const left = describeLeftSnapshots(state, migrated)
   if (left.length > 0 && !leaveSnapshots && !dryRun)
     refuseVolume(
@@ -166,7 +164,7 @@ export function planMigration(
   return { ...copier, migrated: withStatus(migrated, { replicas: reserved }), space }
 }
 
-/** Creates the temporary volume, which belongs to no tenant, and returns the operation's name. */
+/** Creates the temporary volume, which tenants do not see, and returns the operation's name. */
 export function beginMigration(
   draft: Draft,
   volume: Volume,

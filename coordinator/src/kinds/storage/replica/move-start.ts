@@ -12,8 +12,20 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { preemptOperations, startOperation } from '../../../operations/index.ts'
-import { demandOfVolume, provisionableBytes, volumeWarnings } from '../../../placement/index.ts'
-import { createDraft, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import {
+  demandOfVolume,
+  effectivePolicy,
+  provisionableBytes,
+  volumeWarnings,
+  whyCopyDoesNotFit,
+} from '../../../placement/index.ts'
+import {
+  createDraft,
+  type Draft,
+  poolId,
+  type StateView,
+  snapshotDataBytes,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
@@ -36,7 +48,7 @@ import {
   summaryReport,
   type TargetNeeds,
 } from './move-target.ts'
-import { requireOfflineMove, vmNeeds } from './offline-move.ts'
+import { moveHeldVms, requireOfflineMove, vmNeeds } from './offline-move.ts'
 import { dataReplicas } from './preconditions.ts'
 import { reserveCopies, snapshotsOn } from './snapshot-copies.ts'
 import { snapshotsToTransfer, targetProblem, withTransfer } from './transfer.ts'
@@ -132,6 +144,8 @@ export function beginMove(
   }
   const moving = withStatus(volume, { replicas })
   putMove(draft, moving, withTransfer(state, volume, move, snapshots, target))
+  if (offline) moveHeldVms(draft, volume, place.node)
+
   const nodes = replicas.filter((one) => isDiskful(one) && one !== leaving).map(({ node }) => node)
   const demand = demandOfVolume(allowed)
   const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, nodes) : []
@@ -204,6 +218,7 @@ function targetNeeds(
   if (!vms && snapshots.length === 0) return undefined
   return {
     extraBytes: totalBytes(snapshots) + (vms?.followingBytes ?? 0),
+    extraCopyBytes: totalDataBytes(snapshots),
     problemOn: (node) => targetProblem(state, snapshots, node) ?? vms?.problemOn(node),
   }
 }
@@ -222,9 +237,13 @@ function snapshotTarget(
     .sort((a, b) => Number(isCordoned(a)) - Number(isCordoned(b)))
   const problems = replicas.map(({ node, pool }) => {
     const candidate = state.nodeIndex.candidate(poolId(node, pool))
-    if (candidate && provisionableBytes(candidate) >= bytes)
-      return targetProblem(state, snapshots, node)
-    return `pool ${node}/${pool} has no space for ${formatSize(bytes)}`
+    if (!candidate || provisionableBytes(candidate) < bytes) {
+      return `pool ${node}/${pool} has no space for ${formatSize(bytes)}`
+    }
+
+    const policy = effectivePolicy(state, demandOfVolume(volume))
+    const shortage = whyCopyDoesNotFit(candidate, policy, totalDataBytes(snapshots))
+    return shortage ? `in pool ${node}/${pool}, ${shortage}` : targetProblem(state, snapshots, node)
   })
   const why = problems.join('; ') || `it has no replica on ${toNode}`
   return (
@@ -238,4 +257,8 @@ function snapshotTarget(
 
 function totalBytes(snapshots: readonly Snapshot[]): number {
   return snapshots.reduce((sum, { status }) => sum + status.sizeBytes, 0)
+}
+
+function totalDataBytes(snapshots: readonly Snapshot[]): number {
+  return snapshots.reduce((sum, snapshot) => sum + snapshotDataBytes(snapshot), 0)
 }

@@ -1,8 +1,15 @@
 /** Checks whether and where an unreplicated volume can move. It is unusable while it is copied. */
 import { isPersistentVolume, type Replica, type Volume } from '@keelson/shared/model'
-import { compileVm, demandOfVm, fleetView } from '../../../placement/index.ts'
-import type { StateView } from '../../../state/index.ts'
+import {
+  compileVm,
+  demandOfVm,
+  fleetView,
+  rescheduleVmOn,
+  type VmPlacement,
+} from '../../../placement/index.ts'
+import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { isAtRest } from '../../common/vm-holds.ts'
 import { snapshotsOn } from './snapshot-copies.ts'
 import { transferProblem } from './transfer.ts'
 
@@ -18,8 +25,10 @@ export function requireOfflineMove(
   if (problem !== undefined) refuseVolume(volume, `is not replicated and cannot move: ${problem}`)
   if (phase !== 'Ready')
     refuseVolume(volume, `cannot move: its only replica is ${phase}${message && `, ${message}`}`)
-  for (const { meta, spec, status } of vmsOf(state, volume)) {
-    if (status.node === '') continue
+  for (const vm of vmsOf(state, volume)) {
+    const { meta, spec, status } = vm
+    if (status.node === '' || followsItsDisks(state, vm)) continue
+
     const halt =
       spec.runPolicy === 'Manual'
         ? `keelson vm update ${meta.name} --run-policy halted`
@@ -61,6 +70,11 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
     checks.push((node) =>
       open[view.fleet.nodeRow(node)] ? undefined : `the rules of VM "${name}" exclude ${node}`,
     )
+    if (followsItsDisks(state, vm)) {
+      const problem = `VM "${name}" does not fit on`
+      checks.push((node) => (placeHeldVm(state, vm, node) ? undefined : `${problem} ${node}`))
+    }
+
     for (const disk of vm.status.disks) {
       const other = state.volumes.get(disk.volume)
       const replica = other?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
@@ -74,6 +88,46 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
     }
   }
   return { followingBytes, problemOn: (node) => checks.map((check) => check(node)).find(Boolean) }
+}
+
+/** Whether the VM is held, and changes nodes with the offline move of an unreplicated disk. */
+export function followsItsDisks(state: StateView, vm: VmRecord): boolean {
+  const { spec, status } = vm
+  if (status.node === '' || spec.rules.pinned || spec.evictionPolicy === 'Block') return false
+
+  return isAtRest(state, vm) && replicatedDisks(state, vm).length < status.disks.length
+}
+
+/** Reserves the target for the volume's held VMs now, so that they can start after the move. */
+export function moveHeldVms(draft: Draft, volume: Volume, node: string): void {
+  for (const vm of vmsOf(draft.state, volume)) {
+    const { meta, status } = vm
+    if (status.node === node || !followsItsDisks(draft.state, vm)) continue
+
+    const { reserved, standbyNode } = placeHeldVm(draft.state, vm, node)!
+    const placed = { ...status, node, reserved: reserved!, standbyNode }
+    draft.put('virtualMachine', meta.name, { ...vm, status: placed })
+    draft.event(
+      'Normal',
+      'VirtualMachineMoved',
+      `vm/${meta.name}`,
+      `from ${status.node} to ${node}`,
+    )
+  }
+}
+
+function placeHeldVm(state: StateView, vm: VmRecord, node: string): VmPlacement | undefined {
+  const demand = { ...demandOfVm(vm), volumes: replicatedDisks(state, vm) }
+  const placement = rescheduleVmOn(state, vm.meta, demand, node, { explain: false })
+  return placement.node === node ? placement : undefined
+}
+
+function replicatedDisks({ volumes }: StateView, { status }: VmRecord): string[] {
+  return status.disks
+    .map(({ volume }) => volume)
+    .filter((name) =>
+      volumes.get(name)?.status.replicas.some((one) => one.drbdNodeId !== undefined),
+    )
 }
 
 function vmsOf(state: StateView, { meta }: Volume) {

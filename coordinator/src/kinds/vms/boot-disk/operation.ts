@@ -9,6 +9,7 @@
  */
 import { type Operation, subjectName } from '@keelson/shared/model'
 import {
+  type Claim,
   type NodeLoss,
   type OperationType,
   type Reaction,
@@ -25,6 +26,7 @@ import {
   type StateView,
   type VmRecord,
 } from '../../../state/index.ts'
+import { exceedsQuota } from '../../cluster/tenant/quota.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusalOf } from '../../common/refuse.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
@@ -33,7 +35,7 @@ import { endInterruption, hasLeftNode, updateKeepingNode } from '../vm/interrupt
 import { powerStateOf } from '../vm/phase.ts'
 import { withoutBootChange } from './power.ts'
 import { rehearseSwitch, switchDisks } from './switch.ts'
-import { discardVolume, findByIdentity } from './volumes.ts'
+import { discardVolume, findByIdentity, whyOldVolumeIsKept } from './volumes.ts'
 
 type BootOperation = OperationType<VmRecord, 'Preparing' | 'Stopping'>
 
@@ -62,7 +64,15 @@ export const vmReinstall: BootOperation = {
     if (!bootChange) return []
     const activity = bootChange.halted ? 'switching-boot-disk' : 'preparing-boot-disk'
     const description = DESCRIPTIONS[bootChange.goal.type]
-    return [{ subject: `vm/${meta.name}`, activity, description }]
+    const own: Claim = { subject: `vm/${meta.name}`, activity, description }
+    if (bootChange.goal.type === 'Unrescue') return [own]
+
+    const volume: Claim = {
+      subject: `volume/${bootChange.goal.volume.name}`,
+      activity: 'awaiting-switch',
+      description: `it is the new boot disk of VM "${meta.name}"`,
+    }
+    return [own, volume]
   },
   waitingFor,
   onNodeLost: { Preparing: giveUp, Stopping: giveUp },
@@ -100,7 +110,8 @@ function imageCopyOf(state: StateView, { goal }: BootChange): Operation | undefi
 }
 
 /** Why the new volume cannot become the boot disk any more. */
-function findObstacle(state: StateView, { bootChange, meta }: VmRecord): string | undefined {
+function findObstacle(state: StateView, vm: VmRecord): string | undefined {
+  const { bootChange, meta } = vm
   const { goal } = bootChange!
   if (meta.kubernetes) return 'Kubernetes has taken the VM over'
   if (goal.type === 'Unrescue') return undefined
@@ -117,7 +128,12 @@ function findObstacle(state: StateView, { bootChange, meta }: VmRecord): string 
   const { oldVolume } = goal
   const isAttached =
     findByIdentity(state, oldVolume) && state.nodeIndex.vmsOf(oldVolume.name).has(meta.name)
-  return isAttached ? undefined : `volume ${oldVolume.name} was detached from the VM`
+  if (!isAttached) return `volume ${oldVolume.name} was detached from the VM`
+
+  // The new volume could exceed the quota only because the old one was to be deleted.
+  const whyKept = goal.keepsOldVolume ? undefined : whyOldVolumeIsKept(state, vm, goal)
+  if (whyKept === undefined || !exceedsQuota(state, volume)) return undefined
+  return `the quota has no space for both boot volumes, and the old one must now stay (${whyKept})`
 }
 
 function failWhilePreparing(

@@ -22,25 +22,22 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { stateAfter } from '../../common/compose.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findVm, findVolume, refuseStillDeleting } from '../../common/lookup.ts'
-import { refuseProtected } from '../../common/protection.ts'
-import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
+import { refuseInvalid } from '../../common/refuse.ts'
 import { labelRequest, operationOfRequest, SUBJECT_LABEL } from '../../common/request-id.ts'
 import { refuseField } from '../../common/rules.ts'
 import { requireStartable } from '../../common/vm-holds.ts'
 import { requireImage } from '../../storage/image-copy/index.ts'
-import { blockingSnapshots } from '../../storage/replica/busy.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { updateKeepingNode } from '../vm/interruption.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 import { refuseVm } from '../vm/place.ts'
 import { reinstallCloudInit, rescueCloudInit } from './cloud-init.ts'
 import { rehearseSwitch } from './switch.ts'
-import { createBootVolume, createRescueVolume, requireQuota } from './volumes.ts'
+import { createBootVolume, createRescueVolume, requireDeletable } from './volumes.ts'
 
 const IMAGE_LABEL = 'keelson.io/image-uid'
-const KEEP_HINT = 'or keep the old boot disk with --keep-volume'
 
-/** Starts a reinstall. The outcome's volumes are those that it will delete. */
+/** Starts a reinstall. */
 export function decideReinstall(
   state: StateView,
   command: CommandOf<'ReinstallVirtualMachine'>,
@@ -59,7 +56,6 @@ export function decideReinstall(
   if (!keepsOldVolume) requireDeletable(state, vm, old)
   const cloudInit = reinstallCloudInit(state, vm, image, command)
   const volume = createBootVolume(draft, vm, disk.name, old, image)
-  requireQuota(state, volume, keepsOldVolume ? undefined : old)
   const goal: Reinstall = {
     type: 'Reinstall',
     image: command.image,
@@ -73,7 +69,7 @@ export function decideReinstall(
     [IMAGE_LABEL]: image.meta.uid,
     [SUBJECT_LABEL]: vm.meta.uid,
   })
-  return draft.decision({ name, operation, volumes: keepsOldVolume ? [] : [old.meta.name] })
+  return draft.decision({ name, operation, temporaryVolume: keepsOldVolume ? undefined : old })
 }
 
 /** Starts to boot a rescue system. Repeating the request changes nothing. */
@@ -102,14 +98,17 @@ export function decideRescue(
   requireStartable(state, vm, 'cannot be rescued')
 
   const volume = createRescueVolume(draft, vm, boot, image)
-  requireQuota(state, volume, volume)
   const goal: Rescue = {
     type: 'Rescue',
     image: command.image,
     volume: identityOf(volume),
     cloudInit,
   }
-  return draft.decision({ name, operation: start(draft, vm, goal, graceSeconds) })
+  return draft.decision({
+    name,
+    operation: start(draft, vm, goal, graceSeconds),
+    temporaryVolume: volume,
+  })
 }
 
 /** Starts to leave rescue mode. Changes nothing if the VM is not in it. */
@@ -205,17 +204,6 @@ function findImage(state: StateView, name: string): Image {
 function bootDiskOf({ meta, spec }: VirtualMachine): VirtualMachineDisk {
   const disk = spec.disks.find(({ bus, readOnly }) => !readOnly && bus !== 'Firmware')
   return disk ?? refuseVm(meta.name, 'has no writable disk')
-}
-
-function requireDeletable(state: StateView, vm: VirtualMachine, volume: Volume): void {
-  const { name } = volume.meta
-  refuseProtected('VM', vm, KEEP_HINT)
-  refuseProtected('volume', volume, KEEP_HINT)
-  const problem = `cannot reinstall VM "${vm.meta.name}": its boot volume "${name}"`
-  if (blockingSnapshots(state, name).size > 0)
-    refuseOccupied(`${problem} has snapshots`, `delete them, ${KEEP_HINT}`)
-  if (state.nodeIndex.vmsOf(name).size > 1)
-    refuseOccupied(`${problem} is also used by another VM`, `detach it there, ${KEEP_HINT}`)
 }
 
 function identityOf({ meta: { name, uid } }: Volume): VolumeIdentity {

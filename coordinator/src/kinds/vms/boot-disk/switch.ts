@@ -15,7 +15,7 @@ import { resumeVm } from '../vm/interruption.ts'
 import { isOff, powerStateOf } from '../vm/phase.ts'
 import { diskStatuses } from '../vm/volumes.ts'
 import { started, stopped, withoutBootChange } from './power.ts'
-import { discardVolume } from './volumes.ts'
+import { discardVolume, whyOldVolumeIsKept } from './volumes.ts'
 
 /** What was done, and the power state that the VM should get. */
 export interface Switched {
@@ -53,7 +53,7 @@ export function rehearseSwitch(state: StateView, stamp: Stamp, vm: VmRecord): vo
 }
 
 function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
-  const { cloudInit, image, keepsOldVolume, oldVolume, volume } = goal
+  const { cloudInit, image, oldVolume, volume } = goal
   const { deviceAddresses, meta, spec, status } = vm
   const old = spec.disks.find((disk) => volumeOf(disk) === oldVolume.name)!
   const disks = spec.disks.map((disk) => (disk === old ? withNewVolume(disk, goal) : disk))
@@ -70,12 +70,10 @@ function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
     }),
   })
   inheritSettings(draft, oldVolume.name, volume.name)
-  // The VM could be protected or edited while the image was being written.
-  const isOwned = old.source.type === 'NewVolume' && !old.source.newVolume.keep
-  const fate =
-    keepsOldVolume || !isOwned || spec.deletionProtection
-      ? `kept volume ${oldVolume.name}`
-      : discardVolume(draft, oldVolume.name)
+
+  const fate = whyOldVolumeIsKept(draft.state, vm, goal)
+    ? `kept volume ${oldVolume.name}`
+    : discardVolume(draft, oldVolume.name)
   return `reinstalled from image ${image}; ${fate}`
 }
 

@@ -11,23 +11,26 @@ import {
 import {
   type Draft,
   poolId,
-  quotaUsedByRecord,
+  type Reinstall,
   type StateView,
   type VolumeIdentity,
 } from '../../../state/index.ts'
-import { nearestQuota, refuseOverQuota } from '../../cluster/tenant/quota.ts'
 import type { Labels } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
-import { isOnline } from '../../common/lookup.ts'
-import { refusalOf, refusePrecondition } from '../../common/refuse.ts'
+import { findVolume, isOnline } from '../../common/lookup.ts'
+import { refuseProtected } from '../../common/protection.ts'
+import { refusalOf, refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { endEncryptionRequirement, protectionOf } from '../../copies/index.ts'
+import { blockingSnapshots } from '../../storage/replica/busy.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { decideCreateVolume, decideDeleteVolume } from '../../storage/volume/volume.ts'
 import { freeVolumeName } from '../vm/volume-names.ts'
+import { newVolumesOf } from '../vm/volumes.ts'
 
 /** Space for the tools that a user installs in the rescue system. */
 const RESCUE_SPARE_BYTES = 2 ** 30
+const KEEP_HINT = 'or keep the old boot disk with --keep-volume'
 const NO_BACKUP: Labels = { 'keelson.io/no-backup': 'true' }
 
 /** The volume, unless it has been deleted. */
@@ -129,24 +132,40 @@ function createVolume(
 function withoutPlacementLimits(draft: Draft, name: string, source: Volume): Volume {
   endEncryptionRequirement(draft, name, source.spec)
   const placed = draft.get('volume', name)!
-  const volume = { ...placed, spec: { ...placed.spec, nodes: source.spec.nodes } }
+  // Until the switch, the source holds this volume's place in its groups.
+  const rules = placed.spec.rules && { ...placed.spec.rules, affinities: [], groups: [] }
+  const volume = {
+    ...placed,
+    spec: { ...placed.spec, nodes: source.spec.nodes, ...(rules && { rules }) },
+  }
   draft.put('volume', name, volume)
   return volume
 }
 
-/**
- * Checks the quota as if `temporary` were deleted already. A tenant that is over its quota is
- * refused, so it can exceed the quota by one temporary volume at most.
- */
-export function requireQuota(state: StateView, created: Volume, temporary?: Volume): void {
-  const needed = quotaUsedByRecord({ kind: 'volume', value: created })
-  if (!needed) return
-  const freed = quotaUsedByRecord({ kind: 'volume', value: temporary })?.direct
-  for (const [key, amount] of needed.direct) {
-    const isOver = (nearestQuota(state, needed.tenant, key)?.left ?? 0) < 0
-    const credit = isOver ? 0 : (freed?.get(key) ?? 0)
-    refuseOverQuota(state, needed.tenant, key, amount - credit)
-  }
+/** Raises FAILED_PRECONDITION unless a reinstall may delete the VM's boot volume. */
+export function requireDeletable(state: StateView, vm: VirtualMachine, volume: Volume): void {
+  const { name } = volume.meta
+  refuseProtected('VM', vm, KEEP_HINT)
+  refuseProtected('volume', volume, KEEP_HINT)
+  const problem = `cannot reinstall VM "${vm.meta.name}": its boot volume "${name}"`
+  if (blockingSnapshots(state, name).size > 0)
+    refuseOccupied(`${problem} has snapshots`, `delete them, ${KEEP_HINT}`)
+  if (state.nodeIndex.vmsOf(name).size > 1)
+    refuseOccupied(`${problem} is also used by another VM`, `detach it there, ${KEEP_HINT}`)
+}
+
+/** Why a running reinstall keeps the old volume; undefined if it deletes it. */
+export function whyOldVolumeIsKept(
+  state: StateView,
+  vm: VirtualMachine,
+  goal: Reinstall,
+): string | undefined {
+  const { name } = goal.oldVolume
+  // The VM can be edited, protected or snapshotted while the image is being written.
+  const isOwned = newVolumesOf(vm.spec).some((one) => one.name === name && !one.keep)
+  if (goal.keepsOldVolume || !isOwned) return 'it is marked to be kept'
+
+  return refusalOf(() => requireDeletable(state, vm, findVolume(state, name)))
 }
 
 /** Deletes a volume as a user would, unless that is refused. Returns the outcome as text. */

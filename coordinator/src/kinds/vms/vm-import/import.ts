@@ -16,8 +16,10 @@ import {
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
+import { findVolume } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolume } from '../../common/refuse.ts'
 import { refuseField } from '../../common/rules.ts'
+import { whyReserveIsUsed } from '../../storage/migration/space.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
 import { decideCreateVirtualMachine } from '../vm/create.ts'
@@ -113,6 +115,8 @@ export function decideRecordImportProgress(
     if (checksum.length > MAX_CHECKSUM_LENGTH)
       refuseField(`disks[${index}].checksum`, `has more than ${MAX_CHECKSUM_LENGTH} characters`)
   }
+  if (!complete) requireFreeSpace(state, vm.diskImport.disks)
+
   const disks = vm.diskImport.disks.map((one) => ({
     ...one,
     ...command.disks.find(({ disk }) => disk === one.disk),
@@ -124,4 +128,21 @@ export function decideRecordImportProgress(
   }
   draft.put('virtualMachine', name, withImport(vm, { disks, stage: complete ? 'Closing' : stage }))
   return draft.decision({ name })
+}
+
+/** Stops the client before it fills a thin pool. The import can resume from its last checkpoint. */
+function requireFreeSpace(state: StateView, disks: readonly ImportedDisk[]): void {
+  for (const { volume } of disks) {
+    const why = whyReserveIsUsed(state, findVolume(state, volume))
+    if (why === undefined) continue
+
+    throw new KeelsonError(
+      'RESOURCE_EXHAUSTED',
+      `the import of volume "${volume}" is paused: ${why}`,
+      {
+        reason: 'not-placeable',
+        details: ['free space in the pool or extend it, then repeat "keelson vm import"'],
+      },
+    )
+  }
 }

@@ -11,7 +11,6 @@ import { createDraft, type Draft, type StateView, type VmRecord } from '../../..
 import type { CommandOf, Decision, Labels } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import { restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
 import { abortSnapshot } from '../../storage/snapshot/consistency-group.ts'
 
 /** The VM snapshot of that name, or NOT_FOUND. */
@@ -49,12 +48,8 @@ function currentPhase(
   const kept = volumeSnapshotsOf(state, snapshot).filter(
     ({ status }) => status.phase !== 'Deleting',
   )
-  // A drain or a volume's deletion has removed a part of it, and the rest is of no use.
-  const isAbandoned =
-    isExpendable(snapshot) &&
-    kept.length < snapshot.status.disks.length &&
-    !kept.some((member) => restoreInProgress(state, member))
-  if (kept.length === 0 || isAbandoned) return { phase: 'Deleting', message: '' }
+  if (kept.length === 0) return { phase: 'Deleting', message: '' }
+
   for (const disk of snapshot.status.disks) {
     const status = kept.find(({ meta }) => meta.name === disk.snapshot)?.status
     if (status && status.phase !== 'Failed') continue
@@ -63,6 +58,12 @@ function currentPhase(
   }
   const isReady = kept.every(({ status }) => status.phase === 'Ready')
   return { phase: isReady ? 'Ready' : 'Pending', message: '' }
+}
+
+/** Whether only the loss of a disk has failed the snapshot. Its other disks can be restored. */
+export function isPartial(state: StateView, snapshot: VmSnapshot): boolean {
+  const phases = volumeSnapshotsOf(state, snapshot).map(({ status }) => status.phase)
+  return snapshot.status.phase === 'Failed' && !phases.includes('Failed')
 }
 
 /** The snapshot with an up-to-date phase; the same object if it has that already. */
@@ -98,7 +99,11 @@ export function decideRefreshVmSnapshot(
     draft.event('Normal', 'VmSnapshotDeleted', subject, 'removed from all nodes')
   } else if (phase === 'Deleting') markVmSnapshotDeleting(draft, snapshot)
   else draft.put('vmSnapshot', name, next)
-  if (phase === 'Failed') draft.event('Warning', 'VmSnapshotFailed', subject, message)
+
+  // The request that moved or deleted the disk has announced this loss.
+  const isExpected = isExpendable(snapshot) && isPartial(state, next)
+  if (phase === 'Failed' && !isExpected)
+    draft.event('Warning', 'VmSnapshotFailed', subject, message)
   return draft.decision({ name })
 }
 

@@ -5,8 +5,14 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
-import { failOperations, requireNoConflict } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
+import { failOperations, findConflict, requireNoConflict } from '../../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type OperationRecord,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findVm, findVolume, isOnline } from '../../common/lookup.ts'
@@ -37,7 +43,10 @@ export function decideDeleteVirtualMachine(
   if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', help)
   if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
   const draft = createDraft(state, stamp)
-  const volumes = keepVolumes ? rescueVolumes(vm) : volumesOfItsOwn(vm)
+  const volumes = [
+    ...(keepVolumes ? rescueVolumes(vm) : volumesOfItsOwn(vm)),
+    ...unusedBootVolumes(state, vm),
+  ]
   for (const volume of volumes) {
     refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
     refuseShared(state, volume, name)
@@ -128,7 +137,22 @@ export function finishVmDeletion(draft: Draft, vm: VirtualMachine): void {
   removeVm(draft, vm, volumesOfItsOwn(vm).filter(isFree))
 }
 
-function volumesOfItsOwn(vm: VirtualMachine): string[] {
+/** The new volume of a reinstall or rescue that a forced deletion interrupts. */
+function unusedBootVolumes(state: StateView, { bootChange, meta }: VmRecord): string[] {
+  if (!bootChange || bootChange.goal.type === 'Unrescue') return []
+
+  // In a restored cluster state, the VM may have used the volume since the backup.
+  const operation: OperationRecord | undefined = findConflict(
+    state,
+    `vm/${meta.name}`,
+    'delete',
+  )?.operation
+  const { name, uid } = bootChange.goal.volume
+  return state.volumes.get(name)?.meta.uid === uid && !operation?.isRestored ? [name] : []
+}
+
+/** The volumes that are deleted with the VM. */
+export function volumesOfItsOwn(vm: VirtualMachine): string[] {
   const created = newVolumesOf(vm.spec).flatMap(({ keep, name }) => (keep ? [] : name))
   return [...created, ...rescueVolumes(vm)]
 }

@@ -24,6 +24,7 @@ import {
 } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
+import { followsItsDisks } from '../../storage/replica/offline-move.ts'
 import { detachFrom } from '../../storage/volume/attach.ts'
 import { failoverDelayMs } from './failover-delay.ts'
 import {
@@ -73,6 +74,13 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
   requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
   refuseToMove(vm, toNode, isEnded)
 
+  if (followsItsDisks(state, vm)) {
+    const fixes = localVolumesOf(state, vm).map(
+      ({ meta }) =>
+        `fix: keelson volume move ${meta.name} --from ${node}${toNode && ` --to ${toNode}`}`,
+    )
+    refuseVm(name, 'is held, and moves only with its unreplicated disks', ...fixes)
+  }
   if (canRestartBesideQuorum(state, vm)) {
     if (!allowRestart && !asked.isOutvoted) refuseLive(name, `: it has no quorum on ${node}`)
     return restartElsewhere(draft, vm, asked, nodesWithoutQuorum(state, vm), 'quorum')

@@ -8,6 +8,7 @@ import {
   type VirtualMachine,
   type VirtualMachineDisk,
   type VirtualMachineSpec,
+  type VolumeSpec,
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { checkRules, demandOfVm, type VmPlacement } from '../../../placement/index.ts'
@@ -38,7 +39,7 @@ import { heldAfterResize, reservationWithGuest } from './reservation.ts'
 import { HELD, heldCondition } from './run-state.ts'
 import { setStopGrace } from './stop-grace.ts'
 import { refuseUnsupported } from './unsupported.ts'
-import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
+import { checkAttachable, completeDisks, diskStatuses, newVolumesOf } from './volumes.ts'
 
 /**
  * Updates labels and spec. Stopping releases the VM's reservation. Starting places it again, on its
@@ -157,7 +158,7 @@ function changedSpec(
     installGuestAgent !== undefined && { installGuestAgent, ...spec.cloudInit }
   const completed = { ...spec, disks, ...(cloudInit && { cloudInit }) }
   const known = new Set(before.spec.disks.map(volumeOf))
-  for (const disk of completed.disks) refuseMaking(before, disk)
+  for (const disk of completed.disks) refuseMaking(state, before, disk)
   checkAttachable(
     state,
     name,
@@ -176,9 +177,36 @@ function needsNoVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): bool
   )
 }
 
-/** New volumes are created only with the VM; a disk added later must name an existing volume. */
-function refuseMaking(vm: VirtualMachine, disk: VirtualMachineDisk): void {
-  if (needsNoVolume(vm, disk)) return
+/**
+ * New volumes are created only with the VM; a disk added later must name an existing volume. A disk
+ * may be updated to what its volume has become, as by a storage migration or a resize.
+ */
+function refuseMaking(state: StateView, vm: VirtualMachine, disk: VirtualMachineDisk): void {
+  if (disk.source.type === 'Volume' || needsNoVolume(vm, disk)) return
+
+  const { name, spec: wanted } = disk.source.newVolume
+  const original = newVolumesOf(vm.spec).find((one) => one.name === name)?.spec
+  const current = state.volumes.get(name)?.spec
+  if (original && current) {
+    const fields = Object.keys({ ...original, ...wanted }) as (keyof VolumeSpec)[]
+    const changed = fields.filter(
+      (field) =>
+        !sameData(wanted[field], original[field]) && !sameData(wanted[field], current[field]),
+    )
+    if (changed.length === 0) return
+
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `spec.disks: disk "${disk.name}" requests a new volume that the VM was not created with`,
+      {
+        details: [
+          `it differs from volume "${name}" in ${changed.join(', ')}`,
+          'change the volume first, with keelson volume migrate or keelson volume resize',
+        ],
+      },
+    )
+  }
+
   throw new KeelsonError(
     'INVALID_ARGUMENT',
     `spec.disks: disk "${disk.name}" requests a new volume that the VM was not created with`,

@@ -499,7 +499,11 @@ export interface GetIdentityResponse {
   /** Names of all methods that it may call, such as "CreateVolume". */
   methods: string[];
   /** The caller's token, without its secret. */
-  userToken?: UserToken | undefined;
+  userToken?:
+    | UserToken
+    | undefined;
+  /** Why it can only read for now: its tenant is suspended or being deleted. */
+  readOnlyReason?: string | undefined;
 }
 
 /** No fields. */
@@ -2935,7 +2939,7 @@ export const GetIdentityRequest: MessageFns<GetIdentityRequest> = {
 };
 
 function createBaseGetIdentityResponse(): GetIdentityResponse {
-  return { user: "", role: 0, tenant: undefined, methods: [], userToken: undefined };
+  return { user: "", role: 0, tenant: undefined, methods: [], userToken: undefined, readOnlyReason: undefined };
 }
 
 export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
@@ -2954,6 +2958,9 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
     }
     if (message.userToken !== undefined) {
       UserToken.encode(message.userToken, writer.uint32(42).fork()).join();
+    }
+    if (message.readOnlyReason !== undefined) {
+      writer.uint32(50).string(message.readOnlyReason);
     }
     return writer;
   },
@@ -3011,6 +3018,14 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
             message.userToken = UserToken.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.readOnlyReason = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3034,6 +3049,11 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
         : isSet(object.user_token)
         ? UserToken.fromJSON(object.user_token)
         : undefined,
+      readOnlyReason: isSet(object.readOnlyReason)
+        ? globalThis.String(object.readOnlyReason)
+        : isSet(object.read_only_reason)
+        ? globalThis.String(object.read_only_reason)
+        : undefined,
     };
   },
 
@@ -3054,6 +3074,9 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
     if (message.userToken !== undefined) {
       obj.userToken = UserToken.toJSON(message.userToken);
     }
+    if (message.readOnlyReason !== undefined) {
+      obj.readOnlyReason = message.readOnlyReason;
+    }
     return obj;
   },
 
@@ -3069,6 +3092,7 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
     message.userToken = (object.userToken !== undefined && object.userToken !== null)
       ? UserToken.fromPartial(object.userToken)
       : undefined;
+    message.readOnlyReason = object.readOnlyReason ?? undefined;
     return message;
   },
 };

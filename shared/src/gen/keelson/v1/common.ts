@@ -233,6 +233,17 @@ export interface Condition {
   lastTransitionAt: Date | undefined;
 }
 
+/**
+ * The volumes and snapshots that a request deletes, at once or through its operation. A dry run
+ * names the same ones. Scheduled snapshots that are taken while the operation runs can follow.
+ */
+export interface Deletions {
+  /** Names of the volumes. */
+  volumes: string[];
+  /** Names of the volume snapshots, including those that are part of a VM snapshot. */
+  snapshots: string[];
+}
+
 function createBaseObjectMeta(): ObjectMeta {
   return {
     name: "",
@@ -850,6 +861,93 @@ export const Condition: MessageFns<Condition> = {
     message.reason = object.reason ?? "";
     message.message = object.message ?? "";
     message.lastTransitionAt = object.lastTransitionAt ?? undefined;
+    return message;
+  },
+};
+
+function createBaseDeletions(): Deletions {
+  return { volumes: [], snapshots: [] };
+}
+
+export const Deletions: MessageFns<Deletions> = {
+  encode(message: Deletions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.volumes) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.snapshots) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Deletions {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeletions();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volumes.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.snapshots.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Deletions {
+    return {
+      volumes: globalThis.Array.isArray(object?.volumes) ? object.volumes.map((e: any) => globalThis.String(e)) : [],
+      snapshots: globalThis.Array.isArray(object?.snapshots)
+        ? object.snapshots.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: Deletions): unknown {
+    const obj: any = {};
+    if (message.volumes?.length) {
+      obj.volumes = message.volumes;
+    }
+    if (message.snapshots?.length) {
+      obj.snapshots = message.snapshots;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<Deletions>, I>>(base?: I): Deletions {
+    return Deletions.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Deletions>, I>>(object: I): Deletions {
+    const message = createBaseDeletions();
+    message.volumes = object.volumes?.map((e) => e) || [];
+    message.snapshots = object.snapshots?.map((e) => e) || [];
     return message;
   },
 };

@@ -19,6 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { Deletions } from "./common.ts";
 import { DiskReading, PartHealth, PhysicalDisk } from "./hardware.ts";
 import { DrainBlocker, DrainStep } from "./node.ts";
 
@@ -194,6 +195,8 @@ export interface DrainDiskResponse {
   blockers: DrainBlocker[];
   /** Bytes to copy in total. */
   copyBytes: bigint;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** A disk to use again. */
@@ -1156,7 +1159,7 @@ export const DrainDiskRequest: MessageFns<DrainDiskRequest> = {
 };
 
 function createBaseDrainDiskResponse(): DrainDiskResponse {
-  return { pool: "", operation: "", steps: [], blockers: [], copyBytes: 0n };
+  return { pool: "", operation: "", steps: [], blockers: [], copyBytes: 0n, deletions: undefined };
 }
 
 export const DrainDiskResponse: MessageFns<DrainDiskResponse> = {
@@ -1178,6 +1181,9 @@ export const DrainDiskResponse: MessageFns<DrainDiskResponse> = {
         throw new globalThis.Error("value provided for field message.copyBytes of type uint64 too large");
       }
       writer.uint32(40).uint64(message.copyBytes);
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1235,6 +1241,14 @@ export const DrainDiskResponse: MessageFns<DrainDiskResponse> = {
             message.copyBytes = reader.uint64() as bigint;
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1260,6 +1274,7 @@ export const DrainDiskResponse: MessageFns<DrainDiskResponse> = {
         : isSet(object.copy_bytes)
         ? BigInt(object.copy_bytes)
         : 0n,
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -1280,6 +1295,9 @@ export const DrainDiskResponse: MessageFns<DrainDiskResponse> = {
     if (message.copyBytes !== 0n) {
       obj.copyBytes = message.copyBytes.toString();
     }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
+    }
     return obj;
   },
 
@@ -1293,6 +1311,9 @@ export const DrainDiskResponse: MessageFns<DrainDiskResponse> = {
     message.steps = object.steps?.map((e) => DrainStep.fromPartial(e)) || [];
     message.blockers = object.blockers?.map((e) => DrainBlocker.fromPartial(e)) || [];
     message.copyBytes = (object.copyBytes !== undefined && object.copyBytes !== null) ? BigInt(object.copyBytes) : 0n;
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
+      : undefined;
     return message;
   },
 };

@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { Condition, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Condition, Deletions, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { HardwareInventory, HardwareReadings } from "./hardware.ts";
 import { ReadingSeries, SectionTimeline } from "./hardware_history.ts";
 import { NodeReplication } from "./replication.ts";
@@ -588,7 +588,11 @@ export interface DrainNodeResponse {
     | boolean
     | undefined;
   /** With keep_replicas: the time until which the node's replicas are not rebuilt. */
-  maintenanceUntil?: Date | undefined;
+  maintenanceUntil?:
+    | Date
+    | undefined;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** One move of a drain. */
@@ -3936,6 +3940,7 @@ function createBaseDrainNodeResponse(): DrainNodeResponse {
     durationMs: undefined,
     durationAssumed: undefined,
     maintenanceUntil: undefined,
+    deletions: undefined,
   };
 }
 
@@ -3973,6 +3978,9 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
     }
     if (message.maintenanceUntil !== undefined) {
       Timestamp.encode(toTimestamp(message.maintenanceUntil), writer.uint32(122).fork()).join();
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -4062,6 +4070,14 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
             message.maintenanceUntil = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4111,6 +4127,7 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
         : isSet(object.maintenance_until)
         ? fromJsonTimestamp(object.maintenance_until)
         : undefined,
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -4143,6 +4160,9 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
     if (message.maintenanceUntil !== undefined) {
       obj.maintenanceUntil = message.maintenanceUntil.toISOString();
     }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
+    }
     return obj;
   },
 
@@ -4162,6 +4182,9 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
       : undefined;
     message.durationAssumed = object.durationAssumed ?? undefined;
     message.maintenanceUntil = object.maintenanceUntil ?? undefined;
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
+      : undefined;
     return message;
   },
 };

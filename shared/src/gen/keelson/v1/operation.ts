@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Deletions, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -450,7 +450,11 @@ export interface CancelOperationRequest {
 /** The operation. */
 export interface CancelOperationResponse {
   /** The operation after the request. */
-  operation: Operation | undefined;
+  operation:
+    | Operation
+    | undefined;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 function createBaseOperation(): Operation {
@@ -1609,13 +1613,16 @@ export const CancelOperationRequest: MessageFns<CancelOperationRequest> = {
 };
 
 function createBaseCancelOperationResponse(): CancelOperationResponse {
-  return { operation: undefined };
+  return { operation: undefined, deletions: undefined };
 }
 
 export const CancelOperationResponse: MessageFns<CancelOperationResponse> = {
   encode(message: CancelOperationResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.operation !== undefined) {
       Operation.encode(message.operation, writer.uint32(10).fork()).join();
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1641,6 +1648,14 @@ export const CancelOperationResponse: MessageFns<CancelOperationResponse> = {
             message.operation = Operation.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1654,13 +1669,19 @@ export const CancelOperationResponse: MessageFns<CancelOperationResponse> = {
   },
 
   fromJSON(object: any): CancelOperationResponse {
-    return { operation: isSet(object.operation) ? Operation.fromJSON(object.operation) : undefined };
+    return {
+      operation: isSet(object.operation) ? Operation.fromJSON(object.operation) : undefined,
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+    };
   },
 
   toJSON(message: CancelOperationResponse): unknown {
     const obj: any = {};
     if (message.operation !== undefined) {
       obj.operation = Operation.toJSON(message.operation);
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -1672,6 +1693,9 @@ export const CancelOperationResponse: MessageFns<CancelOperationResponse> = {
     const message = createBaseCancelOperationResponse();
     message.operation = (object.operation !== undefined && object.operation !== null)
       ? Operation.fromPartial(object.operation)
+      : undefined;
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
       : undefined;
     return message;
   },

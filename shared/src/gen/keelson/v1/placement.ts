@@ -19,6 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { Deletions } from "./common.ts";
 import { VirtualMachineDemand, VolumeDemand } from "./placement_demand.ts";
 import { NodeVerdict, PlacementReport } from "./placement_report.ts";
 
@@ -1056,7 +1057,11 @@ export interface ApplyRebalanceRequest {
 /** The rebalance. */
 export interface ApplyRebalanceResponse {
   /** The rebalance as begun; without an operation after a dry run. */
-  rebalance: Rebalance | undefined;
+  rebalance:
+    | Rebalance
+    | undefined;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** Which rebalance to return. */
@@ -5847,13 +5852,16 @@ export const ApplyRebalanceRequest: MessageFns<ApplyRebalanceRequest> = {
 };
 
 function createBaseApplyRebalanceResponse(): ApplyRebalanceResponse {
-  return { rebalance: undefined };
+  return { rebalance: undefined, deletions: undefined };
 }
 
 export const ApplyRebalanceResponse: MessageFns<ApplyRebalanceResponse> = {
   encode(message: ApplyRebalanceResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.rebalance !== undefined) {
       Rebalance.encode(message.rebalance, writer.uint32(10).fork()).join();
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -5879,6 +5887,14 @@ export const ApplyRebalanceResponse: MessageFns<ApplyRebalanceResponse> = {
             message.rebalance = Rebalance.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5892,13 +5908,19 @@ export const ApplyRebalanceResponse: MessageFns<ApplyRebalanceResponse> = {
   },
 
   fromJSON(object: any): ApplyRebalanceResponse {
-    return { rebalance: isSet(object.rebalance) ? Rebalance.fromJSON(object.rebalance) : undefined };
+    return {
+      rebalance: isSet(object.rebalance) ? Rebalance.fromJSON(object.rebalance) : undefined,
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+    };
   },
 
   toJSON(message: ApplyRebalanceResponse): unknown {
     const obj: any = {};
     if (message.rebalance !== undefined) {
       obj.rebalance = Rebalance.toJSON(message.rebalance);
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -5910,6 +5932,9 @@ export const ApplyRebalanceResponse: MessageFns<ApplyRebalanceResponse> = {
     const message = createBaseApplyRebalanceResponse();
     message.rebalance = (object.rebalance !== undefined && object.rebalance !== null)
       ? Rebalance.fromPartial(object.rebalance)
+      : undefined;
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
       : undefined;
     return message;
   },

@@ -22,7 +22,15 @@ import {
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { Condition, KubernetesObject, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import {
+  Condition,
+  Deletions,
+  KubernetesObject,
+  ObjectMeta,
+  WatchType,
+  watchTypeFromJSON,
+  watchTypeToJSON,
+} from "./common.ts";
 import {
   ComputeDemand,
   PlacementRules,
@@ -622,7 +630,7 @@ export interface VirtualMachineStatus {
   phase: VirtualMachinePhase;
   /**
    * "Ready", "Placed", "LiveMigratable", and "Compliant" (whether the placement still satisfies the
-   * rules).
+   * rules). "Held" is present while something keeps the VM from running, such as a suspension.
    */
   conditions: Condition[];
   /** Node it is placed on; empty if it is not placed. */
@@ -1113,7 +1121,11 @@ export interface UpdateVirtualMachineResponse {
     | VirtualMachine
     | undefined;
   /** Explanation of the placement; absent if nothing was placed. */
-  placementReport: PlacementReport | undefined;
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** Why a part of the change does not take effect yet, such as new SSH keys; one cause per line. */
+  warning?: string | undefined;
 }
 
 /** A guest to start or to stop. */
@@ -1189,6 +1201,8 @@ export interface MoveVirtualMachineResponse {
     | undefined;
   /** The snapshots that cannot follow the VM's local disks. */
   warnings: string[];
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** Which VM to delete. */
@@ -1216,6 +1230,8 @@ export interface DeleteVirtualMachineResponse {
     | undefined;
   /** Names of the volumes deleted with the VM. */
   deletedVolumes: string[];
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** A status report for a VM. */
@@ -1445,6 +1461,8 @@ export interface ReinstallVirtualMachineResponse {
   operation: string;
   /** The old volume, unless it is kept. Empty for a retry. */
   deletedVolumes: string[];
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** A VM to boot from a rescue image. */
@@ -1505,6 +1523,8 @@ export interface UnrescueVirtualMachineResponse {
     | undefined;
   /** Name of the operation to watch; empty if there is nothing to do, or after a dry run. */
   operation: string;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** A new password for an account in a guest. */
@@ -6864,7 +6884,7 @@ export const UpdateVirtualMachineRequest_SetLabelsEntry: MessageFns<UpdateVirtua
 };
 
 function createBaseUpdateVirtualMachineResponse(): UpdateVirtualMachineResponse {
-  return { virtualMachine: undefined, placementReport: undefined };
+  return { virtualMachine: undefined, placementReport: undefined, warning: undefined };
 }
 
 export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineResponse> = {
@@ -6874,6 +6894,9 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
     }
     if (message.placementReport !== undefined) {
       PlacementReport.encode(message.placementReport, writer.uint32(18).fork()).join();
+    }
+    if (message.warning !== undefined) {
+      writer.uint32(26).string(message.warning);
     }
     return writer;
   },
@@ -6907,6 +6930,14 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
             message.placementReport = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6931,6 +6962,7 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
         : isSet(object.placement_report)
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
+      warning: isSet(object.warning) ? globalThis.String(object.warning) : undefined,
     };
   },
 
@@ -6941,6 +6973,9 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
     }
     if (message.placementReport !== undefined) {
       obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.warning !== undefined) {
+      obj.warning = message.warning;
     }
     return obj;
   },
@@ -6956,6 +6991,7 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
     message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
+    message.warning = object.warning ?? undefined;
     return message;
   },
 };
@@ -7427,7 +7463,7 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
 };
 
 function createBaseMoveVirtualMachineResponse(): MoveVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", placementReport: undefined, warnings: [] };
+  return { virtualMachine: undefined, operation: "", placementReport: undefined, warnings: [], deletions: undefined };
 }
 
 export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> = {
@@ -7443,6 +7479,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     }
     for (const v of message.warnings) {
       writer.uint32(34).string(v!);
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -7492,6 +7531,14 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
             message.warnings.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7518,6 +7565,7 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
       warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -7535,6 +7583,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     if (message.warnings?.length) {
       obj.warnings = message.warnings;
     }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
+    }
     return obj;
   },
 
@@ -7551,6 +7602,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
+      : undefined;
     return message;
   },
 };
@@ -7701,7 +7755,7 @@ export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest
 };
 
 function createBaseDeleteVirtualMachineResponse(): DeleteVirtualMachineResponse {
-  return { virtualMachine: undefined, deletedVolumes: [] };
+  return { virtualMachine: undefined, deletedVolumes: [], deletions: undefined };
 }
 
 export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineResponse> = {
@@ -7711,6 +7765,9 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
     }
     for (const v of message.deletedVolumes) {
       writer.uint32(18).string(v!);
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -7744,6 +7801,14 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
             message.deletedVolumes.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7768,6 +7833,7 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
         : globalThis.Array.isArray(object?.deleted_volumes)
         ? object.deleted_volumes.map((e: any) => globalThis.String(e))
         : [],
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -7778,6 +7844,9 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
     }
     if (message.deletedVolumes?.length) {
       obj.deletedVolumes = message.deletedVolumes;
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -7791,6 +7860,9 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
       ? VirtualMachine.fromPartial(object.virtualMachine)
       : undefined;
     message.deletedVolumes = object.deletedVolumes?.map((e) => e) || [];
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
+      : undefined;
     return message;
   },
 };
@@ -9993,7 +10065,7 @@ export const ReinstallVirtualMachineRequest: MessageFns<ReinstallVirtualMachineR
 };
 
 function createBaseReinstallVirtualMachineResponse(): ReinstallVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", deletedVolumes: [] };
+  return { virtualMachine: undefined, operation: "", deletedVolumes: [], deletions: undefined };
 }
 
 export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachineResponse> = {
@@ -10006,6 +10078,9 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
     }
     for (const v of message.deletedVolumes) {
       writer.uint32(26).string(v!);
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -10047,6 +10122,14 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
             message.deletedVolumes.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10072,6 +10155,7 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
         : globalThis.Array.isArray(object?.deleted_volumes)
         ? object.deleted_volumes.map((e: any) => globalThis.String(e))
         : [],
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -10085,6 +10169,9 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
     }
     if (message.deletedVolumes?.length) {
       obj.deletedVolumes = message.deletedVolumes;
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -10101,6 +10188,9 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
       : undefined;
     message.operation = object.operation ?? "";
     message.deletedVolumes = object.deletedVolumes?.map((e) => e) || [];
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
+      : undefined;
     return message;
   },
 };
@@ -10542,7 +10632,7 @@ export const UnrescueVirtualMachineRequest: MessageFns<UnrescueVirtualMachineReq
 };
 
 function createBaseUnrescueVirtualMachineResponse(): UnrescueVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "" };
+  return { virtualMachine: undefined, operation: "", deletions: undefined };
 }
 
 export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineResponse> = {
@@ -10552,6 +10642,9 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -10585,6 +10678,14 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10605,6 +10706,7 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
         ? VirtualMachine.fromJSON(object.virtual_machine)
         : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -10615,6 +10717,9 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -10630,6 +10735,9 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
       ? VirtualMachine.fromPartial(object.virtualMachine)
       : undefined;
     message.operation = object.operation ?? "";
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
+      : undefined;
     return message;
   },
 };

@@ -21,7 +21,15 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { Condition, KubernetesObject, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import {
+  Condition,
+  Deletions,
+  KubernetesObject,
+  ObjectMeta,
+  WatchType,
+  watchTypeFromJSON,
+  watchTypeToJSON,
+} from "./common.ts";
 import { PlacementRules, ReplicaRule } from "./placement_demand.ts";
 import { PlacementReport } from "./placement_report.ts";
 import { ReplicationState, TieBreakerMode, tieBreakerModeFromJSON, tieBreakerModeToJSON } from "./replication.ts";
@@ -518,7 +526,11 @@ export interface RemoveReplicaRequest {
 /** The volume with one replica less. */
 export interface RemoveReplicaResponse {
   /** The volume. */
-  volume: Volume | undefined;
+  volume:
+    | Volume
+    | undefined;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** A volume to compare. */
@@ -792,7 +804,11 @@ export interface MoveReplicaResponse {
   /** Name of the operation to watch; empty after a dry run. */
   operation: string;
   /** Explanation of the chosen target. */
-  placementReport: PlacementReport | undefined;
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** A change of a volume's storage. */
@@ -831,6 +847,8 @@ export interface MigrateVolumeResponse {
   summary: string;
   /** Side effects, such as snapshots that cannot move. */
   warnings: string[];
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** Which volume to delete. */
@@ -846,7 +864,11 @@ export interface DeleteVolumeRequest {
 /** The volume being deleted. */
 export interface DeleteVolumeResponse {
   /** The volume, phase Deleting. */
-  volume: Volume | undefined;
+  volume:
+    | Volume
+    | undefined;
+  /** What the request deletes; absent if nothing. */
+  deletions?: Deletions | undefined;
 }
 
 /** A change of a volume's deletion protection. */
@@ -3279,13 +3301,16 @@ export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
 };
 
 function createBaseRemoveReplicaResponse(): RemoveReplicaResponse {
-  return { volume: undefined };
+  return { volume: undefined, deletions: undefined };
 }
 
 export const RemoveReplicaResponse: MessageFns<RemoveReplicaResponse> = {
   encode(message: RemoveReplicaResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.volume !== undefined) {
       Volume.encode(message.volume, writer.uint32(10).fork()).join();
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -3311,6 +3336,14 @@ export const RemoveReplicaResponse: MessageFns<RemoveReplicaResponse> = {
             message.volume = Volume.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3324,13 +3357,19 @@ export const RemoveReplicaResponse: MessageFns<RemoveReplicaResponse> = {
   },
 
   fromJSON(object: any): RemoveReplicaResponse {
-    return { volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined };
+    return {
+      volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+    };
   },
 
   toJSON(message: RemoveReplicaResponse): unknown {
     const obj: any = {};
     if (message.volume !== undefined) {
       obj.volume = Volume.toJSON(message.volume);
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -3342,6 +3381,9 @@ export const RemoveReplicaResponse: MessageFns<RemoveReplicaResponse> = {
     const message = createBaseRemoveReplicaResponse();
     message.volume = (object.volume !== undefined && object.volume !== null)
       ? Volume.fromPartial(object.volume)
+      : undefined;
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
       : undefined;
     return message;
   },
@@ -5999,7 +6041,7 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
 };
 
 function createBaseMoveReplicaResponse(): MoveReplicaResponse {
-  return { volume: undefined, operation: "", placementReport: undefined };
+  return { volume: undefined, operation: "", placementReport: undefined, deletions: undefined };
 }
 
 export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
@@ -6012,6 +6054,9 @@ export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
     }
     if (message.placementReport !== undefined) {
       PlacementReport.encode(message.placementReport, writer.uint32(26).fork()).join();
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -6053,6 +6098,14 @@ export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
             message.placementReport = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6074,6 +6127,7 @@ export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
         : isSet(object.placement_report)
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -6087,6 +6141,9 @@ export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
     }
     if (message.placementReport !== undefined) {
       obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -6102,6 +6159,9 @@ export const MoveReplicaResponse: MessageFns<MoveReplicaResponse> = {
     message.operation = object.operation ?? "";
     message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
       ? PlacementReport.fromPartial(object.placementReport)
+      : undefined;
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
       : undefined;
     return message;
   },
@@ -6358,7 +6418,7 @@ export const MigrateVolumeRequest: MessageFns<MigrateVolumeRequest> = {
 };
 
 function createBaseMigrateVolumeResponse(): MigrateVolumeResponse {
-  return { volume: undefined, operation: "", summary: "", warnings: [] };
+  return { volume: undefined, operation: "", summary: "", warnings: [], deletions: undefined };
 }
 
 export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
@@ -6374,6 +6434,9 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
     }
     for (const v of message.warnings) {
       writer.uint32(34).string(v!);
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -6423,6 +6486,14 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6441,6 +6512,7 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       summary: isSet(object.summary) ? globalThis.String(object.summary) : "",
       warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
     };
   },
 
@@ -6458,6 +6530,9 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
     if (message.warnings?.length) {
       obj.warnings = message.warnings;
     }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
+    }
     return obj;
   },
 
@@ -6472,6 +6547,9 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
     message.operation = object.operation ?? "";
     message.summary = object.summary ?? "";
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
+      : undefined;
     return message;
   },
 };
@@ -6586,13 +6664,16 @@ export const DeleteVolumeRequest: MessageFns<DeleteVolumeRequest> = {
 };
 
 function createBaseDeleteVolumeResponse(): DeleteVolumeResponse {
-  return { volume: undefined };
+  return { volume: undefined, deletions: undefined };
 }
 
 export const DeleteVolumeResponse: MessageFns<DeleteVolumeResponse> = {
   encode(message: DeleteVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.volume !== undefined) {
       Volume.encode(message.volume, writer.uint32(10).fork()).join();
+    }
+    if (message.deletions !== undefined) {
+      Deletions.encode(message.deletions, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -6618,6 +6699,14 @@ export const DeleteVolumeResponse: MessageFns<DeleteVolumeResponse> = {
             message.volume = Volume.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deletions = Deletions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6631,13 +6720,19 @@ export const DeleteVolumeResponse: MessageFns<DeleteVolumeResponse> = {
   },
 
   fromJSON(object: any): DeleteVolumeResponse {
-    return { volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined };
+    return {
+      volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
+      deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+    };
   },
 
   toJSON(message: DeleteVolumeResponse): unknown {
     const obj: any = {};
     if (message.volume !== undefined) {
       obj.volume = Volume.toJSON(message.volume);
+    }
+    if (message.deletions !== undefined) {
+      obj.deletions = Deletions.toJSON(message.deletions);
     }
     return obj;
   },
@@ -6649,6 +6744,9 @@ export const DeleteVolumeResponse: MessageFns<DeleteVolumeResponse> = {
     const message = createBaseDeleteVolumeResponse();
     message.volume = (object.volume !== undefined && object.volume !== null)
       ? Volume.fromPartial(object.volume)
+      : undefined;
+    message.deletions = (object.deletions !== undefined && object.deletions !== null)
+      ? Deletions.fromPartial(object.deletions)
       : undefined;
     return message;
   },
