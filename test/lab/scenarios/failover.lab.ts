@@ -51,7 +51,7 @@ async function recordAcknowledgements(host: LabHost): Promise<void> {
   await host.waitFor('[ $(wc -l </run/acks) -gt 10 ]')
 }
 
-/** Waits until the VM runs only on another node, with all acknowledged writes; returns that node. */
+/** Returns the other node on which the VM restarts, alone and with all acknowledged writes. */
 async function expectFailover(from: LabHost): Promise<LabHost> {
   const isElsewhere = ({ node }: { node: string }): boolean => node !== from.name
   const to = lab.host((await untilPhase(ask, 'web', 'RUNNING', isElsewhere)).node)
