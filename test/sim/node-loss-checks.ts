@@ -104,7 +104,7 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
   )
 }
 
-/** Waiting for a node that may write or have written is acceptable only if the volume names the remedy. */
+/** Waiting for a possible writer is acceptable only if the volume names the remedy. */
 function explainsWait(world: World, { meta, status }: Volume, remedy: RegExp): boolean {
   const remedies = world
     .state()!

@@ -21,7 +21,8 @@ export interface RunPermission {
   readonly volume: string
   /** One of its volumes that is Secondary on this node. */
   readonly secondary?: string | undefined
-  /** Since when the node is Primary with quorum on the VM's volumes; absent if none needs quorum. */
+  /** Its volumes that need quorum, and since when the node is Primary with quorum on them all. */
+  readonly quorumVolumes?: readonly string[]
   readonly heldSince?: number | undefined
   /** The name of a VM that must start first. */
   readonly after?: string | undefined

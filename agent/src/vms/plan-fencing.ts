@@ -43,10 +43,10 @@ export function planWait(input: VmPlanInput): VmPlan | undefined {
  * rival therefore holds the volumes for the failover delay before it starts the VM.
  */
 function whyContested(
-  { heldSince, isHeard }: RunPermission,
+  { heldSince = Number.POSITIVE_INFINITY, isHeard, quorumVolumes = [] }: RunPermission,
   { now, wanted }: VmPlanInput,
 ): string | undefined {
-  if (heldSince === undefined || !wanted) return undefined
+  if (quorumVolumes.length === 0 || !wanted) return undefined
   const { failover, takeover } = wanted
 
   const isLateTakeover = takeover !== undefined && heldSince > takeover.at + PROMPT_TAKEOVER_MS

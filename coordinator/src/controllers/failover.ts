@@ -1,5 +1,10 @@
 /** Controller that times how long each VM has been without quorum, and then fails it over. */
-import { failoverDelayMs, hasStaleDiskCondition, vmsWithoutQuorum } from '../kinds/index.ts'
+import {
+  asOnOutvotedHolder,
+  failoverDelayMs,
+  hasStaleDiskCondition,
+  vmsWithoutQuorum,
+} from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import { isolate, tryInspectRecord } from './isolation.ts'
 import { failOver, refreshVms, type VmDeps } from './vms.ts'
@@ -44,7 +49,11 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
     const vm = state.virtualMachines.get(name)
     // The state may have changed while the VMs before this one were moved.
     if (!vm || outageId(state, name) !== outage.id) return
-    if (now - outage.since < failoverDelayMs(state, vm) || now < outage.retryAt) return
+    if (
+      now - outage.since < failoverDelayMs(state, asOnOutvotedHolder(state, vm) ?? vm) ||
+      now < outage.retryAt
+    )
+      return
 
     outage.retryAt = now + RETRY_MS
     await failOver(deps, { name, isOutvoted: true })
@@ -65,7 +74,8 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
 
 /** Any contact with a coordinator restarts the node's countdown, so it must restart ours too. */
 function outageId(state: StateView, name: string): string {
-  const { meta, status } = state.virtualMachines.get(name)!
+  const vm = state.virtualMachines.get(name)!
+  const { meta, status } = asOnOutvotedHolder(state, vm) ?? vm
   const { offlineSince, phase } = state.nodes.get(status.node)?.status ?? {}
   return `${meta.uid} ${status.node} ${phase} ${offlineSince}`
 }

@@ -167,3 +167,17 @@ it.each([1, 2, 3])('restarts a VM whose node returns after its replica was rebui
     await until(() => isWriting('web'))
   }),
 )
+
+it('starts no second guest when the agent of the old node restarts', () =>
+  withVm(3, async (scenario, home) => {
+    const { faults, guestsOf, wait } = scenario
+    const startAgent = faults.killAgent(home)
+    faults.isolate(home)
+    await untilMoved(scenario, home)
+
+    // The agent knows nothing of its volumes until the pool answers.
+    faults.slowPool(home, 600_000)
+    startAgent()
+    await wait(60_000)
+    expect(guestsOf('web')).not.toContain(home)
+  }))

@@ -48,3 +48,14 @@ it('fails a migration whose source reboots, and restarts the VM', () =>
     await until(() => isWriting('web'))
     expect(state().operations.get(name)?.phase).toBe('Failed')
   }))
+
+it('restarts a VM whose target fails after the source has given up the guest', () =>
+  runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until }) => {
+    const source = await createVm('web', 3)
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    const { targetNode } = state().virtualMachines.get('web')!.status
+
+    await until(() => host(source).vms.guests.size === 0, 1)
+    faults.powerOff(targetNode)
+    await until(() => isWriting('web'))
+  }))

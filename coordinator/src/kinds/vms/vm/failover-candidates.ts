@@ -2,10 +2,9 @@
 import type { Node, VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
-import { showsAttachRefusal } from './attach-refusal.ts'
 import { canRestartBesideQuorum, showsNoQuorum } from './lost-quorum.ts'
 import { needsPlacement } from './phase.ts'
-import { whyNoQuorumFailover } from './quorum-failover.ts'
+import { asOnOutvotedHolder, whyNoQuorumFailover } from './quorum-failover.ts'
 import { nodesForStrandedVm } from './stranded.ts'
 
 /**
@@ -24,14 +23,16 @@ export function vmsNeedingFailover(state: StateView): readonly string[] {
 /** VMs that fail over if their node stays without quorum or usable data, in the same order. */
 export function vmsWithoutQuorum(state: StateView): readonly string[] {
   const { virtualMachines } = state
-  return movable([
+  const held = starting(virtualMachines).filter((vm) => asOnOutvotedHolder(state, vm))
+  const moving = movable([
     ...unknown(virtualMachines).filter((vm) => mayMove(vm) && !whyNoQuorumFailover(state, vm)),
     ...frozen(virtualMachines).filter((vm) => canRestartBesideQuorum(state, vm)),
-    ...refused(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
+    ...starting(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
   ])
+  return [...moving, ...held.map(({ meta }) => meta.name)]
 }
 
-const refused = createSelection(showsAttachRefusal)
+const starting = createSelection(({ status }: VirtualMachine) => status.phase === 'Starting')
 const frozen = createSelection(showsNoQuorum)
 const off = createSelection((node: Node) => currentOffConfirmation(node) !== undefined)
 const hostless = createSelection(({ status }: VirtualMachine) => status.node === '')

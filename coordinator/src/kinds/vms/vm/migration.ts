@@ -39,7 +39,7 @@ import { canRestartBesideQuorum, nodesWithoutQuorum, volumesWithoutQuorum } from
 import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
 import { needsPlacement, runsOnAssignedNode } from './phase.ts'
 import { placeExistingVm, refuseVm, withDerivedStatus, withPlacement } from './place.ts'
-import { whyNoQuorumFailover } from './quorum-failover.ts'
+import { asOnOutvotedHolder, whyNoQuorumFailover } from './quorum-failover.ts'
 import { reservationWithGuest } from './reservation.ts'
 import { nodesForStrandedVm } from './stranded.ts'
 
@@ -52,6 +52,13 @@ export function decideMoveVirtualMachine(
   const { node, targetNode } = findVm(state, name).status
   if (toNode !== '') findNode(state, toNode)
   const draft = createDraft(state, stamp)
+
+  const held = command.isOutvoted && asOnOutvotedHolder(state, findVm(state, name))
+  if (held) {
+    noteOutvoted(draft, held)
+    return draft.decision({ name })
+  }
+
   const running = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
   if (running && (toNode === '' || toNode === targetNode))
     return draft.decision({ name, operation: running.meta.name })

@@ -4,6 +4,7 @@
  */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { whyMembershipFrozen } from '../../storage/replica/membership.ts'
 import { areWritesReplicated } from '../../storage/volume/exclusive-access.ts'
@@ -36,6 +37,26 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
     return !volume || !areWritesReplicated(state, volume, node)
   })
   return open && describeUnprotected(state, open, node)
+}
+
+/**
+ * A starting VM can wait for another node to release it, such as the target of a failed migration.
+ * If that node is unreachable and outvoted, this returns the VM as if it were still there, because
+ * the wait ends under the same conditions as a failover.
+ */
+export function asOnOutvotedHolder(
+  state: StateView,
+  vm: VirtualMachine,
+): VirtualMachine | undefined {
+  const { meta, status } = vm
+  const itemOn = (node: string): AssignmentRecord | undefined =>
+    state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name: meta.name }))
+
+  const node = status.phase === 'Starting' ? itemOn(status.node)?.heldBy : undefined
+  if (node === undefined || isOnline(state, node) || !itemOn(node)?.isLeaving) return undefined
+
+  const held = { ...vm, status: { ...status, node } }
+  return itemOn(node)?.isOutvoted || whyNoQuorumFailover(state, held) ? undefined : held
 }
 
 /** The survivors can have quorum, and still be unable to prove that they have every write. */
