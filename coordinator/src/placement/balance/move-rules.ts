@@ -10,13 +10,15 @@ import type { Fleet } from '../fleet/index.ts'
 import type { MoveRules } from '../rebalance/index.ts'
 import { type CompiledVm, type CompiledVolume, compileVm, compileVolume } from '../rules/index.ts'
 import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
+import { preferenceLimits } from './preferences.ts'
 
 /**
- * The rules of a view. What depends on neighbours is judged as the neighbours are now; a move that
+ * The rules of a view. Required affinities are judged as the other workloads are now; a move that
  * breaks such a rule because of an earlier move is found out before it begins, and skipped.
  */
 export function moveRules(view: FleetView): MoveRules {
   const { state } = view
+  const { hasPeers, narrow } = preferenceLimits(view)
   const vms = new Map<string, CompiledVm>()
   const volumes = new Map<string, CompiledVolume>()
 
@@ -38,15 +40,16 @@ export function moveRules(view: FleetView): MoveRules {
   }
 
   return {
-    vmNodes: (name) => vm(name)?.mask.open,
-    volumePools: (name) => volume(name)?.mask.open,
+    vmNodes: (name, fleet) => narrow({ kind: 'VirtualMachine', name }, vm(name)?.mask.open, fleet),
+    volumePools: (name, fleet) => narrow({ kind: 'Volume', name }, volume(name)?.mask.open, fleet),
     volumeSpread: (name) => volume(name)?.request.spread ?? [],
     locality(name) {
       const locality = vm(name)?.request.locality ?? 'Ignored'
       return locality === 'Preferred' && usesLocalReplicas(state, name) ? 'Required' : locality
     },
     standby: (name) => vm(name)?.request.standby ?? 'None',
-    dynamic: () => false,
+    dynamic: (name) =>
+      hasPeers({ kind: 'VirtualMachine', name }) || hasPeers({ kind: 'Volume', name }),
   }
 }
 

@@ -100,6 +100,56 @@ export function compileAffinityRules(
   return { rules, preferences }
 }
 
+/** A workload's preference to be with its peers, or apart from them. */
+export interface PreferredRelation
+  extends Pick<GroupRule, 'failureDomain' | 'maximumPerDomain' | 'relation'> {
+  readonly subject: AffinitySubject
+  readonly peers: readonly AffinitySubject[]
+  readonly weight: number
+}
+
+/** All preferred rules, from both ends: moving the target of an affinity can violate it too. */
+export function* preferredRelations(view: FleetView): Generator<PreferredRelation> {
+  const bound = [...placedBound(view)]
+
+  for (const subject of placedWithRules(view)) {
+    const { affinities, groups } = subject.rules
+    const isOther = ({ kind, name }: AffinitySubject): boolean =>
+      kind !== subject.kind || name !== subject.name
+
+    for (const group of groups.filter(({ strength }) => strength !== 'Required')) {
+      yield {
+        ...group,
+        subject,
+        peers: membersOf(bound, subject, group).filter(isOther),
+        weight: 1,
+      }
+    }
+
+    for (const affinity of affinities.filter(({ strength }) => strength !== 'Required')) {
+      const rule = { ...affinity, maximumPerDomain: 1, weight: affinity.weight || 1 }
+      const peers = targetsOf(view, affinity, []).filter(isOther)
+
+      yield { ...rule, subject, peers }
+      for (const peer of peers) yield { ...rule, subject: peer, peers: [subject] }
+    }
+  }
+}
+
+function* placedWithRules(view: FleetView): Generator<PlacedAffinitySubject> {
+  const tables = [
+    ['Volume', view.state.volumes],
+    ['VirtualMachine', view.state.virtualMachines],
+  ] as const
+
+  for (const [kind, table] of tables) {
+    for (const { meta, spec } of table.values()) {
+      const { affinities, groups } = spec.rules ?? NO_RULES
+      if (affinities.length + groups.length > 0) yield findAffinitySubject(view, kind, meta.name)!
+    }
+  }
+}
+
 function* placedBound(view: FleetView): Generator<PlacedAffinitySubject> {
   for (const id of view.bound) {
     const slash = id.indexOf('/')

@@ -6,7 +6,10 @@ export {
   type AffinitySubject,
   affinitySubjectId,
   compileAffinityRules,
+  findAffinitySubject,
   type PlacedAffinitySubject,
+  type PreferredRelation,
+  preferredRelations,
   shortLabel,
 } from './affinity.ts'
 export { assignCpus, assignDevices, assignmentsOn } from './assignments.ts'
@@ -19,6 +22,7 @@ export { commonModel, modelObstacle, type NodeCpuInfo, nodeCpuInfo } from './cpu
 export { EMULATION_LABEL } from './hypervisor.ts'
 export { whyMtuTooLarge } from './mtu.ts'
 export { linkRule, reachingNodes, SHARED_SWITCH, SWITCH_LABEL, whyUnreachable } from './networks.ts'
+export { taintPreferences } from './node-rules.ts'
 export * from './numa.ts'
 export { sharedVolumeCheck, sharesVolume } from './shared-volumes.ts'
 export { compileTiebreaker, type TiebreakerRequest } from './tiebreaker.ts'
