@@ -4,6 +4,8 @@ import type { Node, VirtualMachine } from '@keelson/shared/model'
 import { createDraft, createSelection, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { migrateVm } from '../../vms/vm/migration.ts'
 import { withDisplacedVms } from './maintenance-mode.ts'
 
@@ -36,7 +38,7 @@ export function decideReturnVms(
       ['Running', 'Migrating'].includes(status.phase),
   )
   const next = away.find((vm) => canReturnNow(state, vm, name))
-  if (next) returnVm(draft, next.meta.name, name)
+  if (next) returnVm(draft, next, name)
   const left = away.filter((vm) => vm !== next).map(({ meta }) => meta.uid)
   if (left.length < displaced.size) draft.put('node', name, withDisplacedVms(node, left))
   return draft.decision({ name })
@@ -51,11 +53,31 @@ function canReturnNow(state: StateView, { status }: VirtualMachine, node: string
     .every((replica) => replica.node !== node || replica.phase === 'Ready')
 }
 
-function returnVm(draft: Draft, name: string, toNode: string): void {
+function returnVm(draft: Draft, vm: VirtualMachine, toNode: string): void {
+  const { name } = vm.meta
   try {
+    requireDisksStayLocal(draft.state, vm, toNode)
     migrateVm(draft, { name, toNode, stamp: draft.stamp })
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
     draft.event('Warning', 'VmNotReturned', `node/${toNode}`, `vm/${name}: ${error.message}`)
+  }
+}
+
+/** A VM that left its disks behind would depend on both nodes. */
+function requireDisksStayLocal(
+  state: StateView,
+  { meta, status }: VirtualMachine,
+  toNode: string,
+): void {
+  for (const { volume } of status.disks) {
+    const record = state.volumes.get(volume)
+    const nodes = record ? dataReplicas(record).map(({ node }) => node) : []
+    if (!nodes.includes(status.node) || nodes.includes(toNode)) continue
+
+    const flag = nodes.length === 1 ? ' --with-local-disks' : ''
+    refusePrecondition(
+      `volume "${volume}" has a replica on ${status.node} but none on ${toNode}; to move the VM: keelson vm move ${meta.name} --to ${toNode}${flag}`,
+    )
   }
 }
