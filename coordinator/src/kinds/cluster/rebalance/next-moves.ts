@@ -130,9 +130,9 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
     if (hasOnlySnapshotsOn(state, volume, fromNode)) return undefined
     const on = (node: string) => volume.status.replicas.some((replica) => replica.node === node)
     if (!on(fromNode)) return `${subject} has no replica on ${fromNode} any more`
-    // On a tiebreaker's node, the new replica replaces the tiebreaker.
+    // The new replica can take the place of a tiebreaker or diskless client.
     const there = volume.status.replicas.find((replica) => replica.node === toNode)
-    if (there && there.role !== 'TieBreaker') return `${subject} already has a replica on ${toNode}`
+    if (there?.role === 'Diskful') return `${subject} already has a replica on ${toNode}`
     // A move changes the votes, which a failover needs as proof that the node has lost quorum.
     const lost = volume.status.attachments?.find(
       ({ node }) => !isOnline(state, node) && !isConfirmedOff(state, volume, node),

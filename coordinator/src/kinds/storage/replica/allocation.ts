@@ -106,8 +106,8 @@ export function newReplica(
 }
 
 /**
- * The replicas with a new one with data at the end. On the node of a tiebreaker it takes its place
- * and its numbers: the node knows the volume already.
+ * The replicas with a new one with data at the end. It takes the place and the numbers of a
+ * tiebreaker or diskless client on its node: the node knows the volume already.
  */
 export function withNewDataReplica(
   state: UsedDrbdNumbers,

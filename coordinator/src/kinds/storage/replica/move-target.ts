@@ -1,6 +1,7 @@
 /** Chooses the pool for a moved or added replica, given the replicas that stay. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  contentUidOf,
   isDiskful,
   type PlacementReport,
   RACK_LABEL,
@@ -159,9 +160,9 @@ function findPlace(
   )
   const copies = stays.filter(isDiskful)
   const isOffline = leaving !== undefined && leaving.drbdNodeId === undefined
+  const whyUnfit = (node: string) => whyOccupied(state, volume, node) ?? needs?.problemOn(node)
   const problemOn = (node: string) =>
-    (isOffline ? undefined : whyReplicationIncompatible(state, stays, node)) ??
-    needs?.problemOn(node)
+    (isOffline ? undefined : whyReplicationIncompatible(state, stays, node)) ?? whyUnfit(node)
   if (isOffline) {
     const nodes = state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
     const placed = placeAmong(state, volume, command, nodes)
@@ -175,9 +176,7 @@ function findPlace(
   const voting = copies.length === 1 ? stays : copies
   const guaranteed = new Set(nodesBeside(state, voting, guaranteesOf(state, volume)))
   const beside = (others: readonly Replica[], kept: readonly ReplicaRule[]) =>
-    nodesBeside(state, others, kept).filter(
-      (node) => guaranteed.has(node) && !needs?.problemOn(node),
-    )
+    nodesBeside(state, others, kept).filter((node) => guaranteed.has(node) && !whyUnfit(node))
   const preferred = toNode === '' ? [beside(stays, rules), beside(copies, rules)] : []
   const allowed = beside(copies, binding)
   let placed: VolumePlacement | undefined
@@ -185,13 +184,27 @@ function findPlace(
     placed = placeAmong(state, volume, command, nodes)
     if (placed?.places[0]) return placed
   }
-  // If no other node is left, a diskful replica takes priority over a tiebreaker.
-  const votes = stays.filter(({ role }) => role === 'TieBreaker').map(nodeOf)
-  const voters = allowed.filter((node) => votes.includes(node))
-  const instead = placeAmong(state, withStatus(volume, { replicas: copies }), command, voters)
+  // If no other node is left, a tiebreaker or diskless client gets a disk.
+  const diskless = stays.filter((one) => !isDiskful(one)).map(nodeOf)
+  const members = allowed.filter((node) => diskless.includes(node))
+  const instead = placeAmong(state, withStatus(volume, { replicas: copies }), command, members)
   if (instead?.places[0]) return instead
   if (placed) return placed
   throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
+}
+
+/**
+ * A cluster restore can leave a replica without a record. A new replica would either overwrite its
+ * data, or inherit its DRBD metadata and pass for up to date although no peer has tracked it.
+ */
+function whyOccupied(state: StateView, volume: Volume, node: string): string | undefined {
+  const isCopy = (entry: string): boolean =>
+    entry.startsWith('volume ') && entry.endsWith(`(${contentUidOf(volume)})`)
+  const pool = [...state.nodeIndex.poolsOn(node)].find((id) =>
+    state.pools.get(id)?.status.foreignFiles?.some(isCopy),
+  )
+
+  return pool && `pool ${pool} has a foreign copy of it; save or delete that copy first`
 }
 
 /** Why no node, or not the requested one, can hold a replica in addition to these. */
@@ -206,13 +219,15 @@ function whyNowhere(
   const { nodes } = demandOfVolume(volume).rules
   const possible = nodes.length > 0 ? nodes : state.nodes.sortedIds()
   const asked = toNode === '' ? possible : [toNode]
-  const holders = asked.filter((node) =>
-    status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
+  const holders = asked.filter(
+    (node) =>
+      !whyOccupied(state, volume, node) &&
+      status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
   const problems = asked.flatMap((node) => {
     if (!possible.includes(node)) return `only ${nodes.join(', ')} may be used`
     if (holders.includes(node)) return []
-    const isLeaving = status.replicas.some((replica) => replica.node === node)
+    const isLeaving = status.replicas.some((one) => one.node === node && one.phase === 'Deleting')
     return isLeaving ? `${node} is still removing a replica` : problemOn(node)
   })
   const beside = stays.filter(isDiskful).map(({ node }) => node)

@@ -28,15 +28,34 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
       replicas: replicas.map((one) => (one === witness ? leaving : one)),
     })
   }
+  return withTiebreaker(draft, volume, beside)
+}
+
+function withTiebreaker(
+  { stamp, state }: Draft,
+  volume: Volume,
+  beside: readonly string[],
+): Volume {
+  const { replicas } = volume.status
   const demand = demandOfVolume(volume)
-  // Who is leaving, or holds no data, cannot vote; its failure domain is as free as any other.
-  const others = replicas.map(({ node }) => node).filter((node) => !beside.includes(node))
-  const excludedNodes = [...demand.rules.excludedNodes, ...others]
-  const wanted = { ...demand, replicas: copies, rules: { ...demand.rules, excludedNodes } }
-  const node = placeTiebreaker(draft.state, draft.stamp, wanted, beside)
+
+  function placeWithout(excluded: readonly Replica[]): string {
+    const excludedNodes = [...demand.rules.excludedNodes, ...excluded.map(({ node }) => node)]
+    const rules = { ...demand.rules, excludedNodes }
+    return placeTiebreaker(state, stamp, { ...demand, replicas: beside.length, rules }, beside)
+  }
+
+  // If no other node is left, a diskless client gets the vote. Without it, quorum would stay off.
+  const others = replicas.filter(({ node }) => !beside.includes(node))
+  const leaving = others.filter(({ phase }) => phase === 'Deleting')
+  const node = placeWithout(others) || (leaving.length < others.length ? placeWithout(leaving) : '')
   if (node === '') return volume
-  const vote = newTiebreaker(draft.state, node, freeDrbdNodeId(replicas))
-  return withStatus(volume, { replicas: [...replicas, vote] })
+
+  const client = others.find((one) => one.node === node)
+  const vote: Replica = client
+    ? { ...client, role: 'TieBreaker' }
+    : newTiebreaker(state, node, freeDrbdNodeId(replicas))
+  return withStatus(volume, { replicas: [...replicas.filter((one) => one !== client), vote] })
 }
 
 /**
