@@ -30,6 +30,7 @@ byte configured[4];  /* the voters in each node's DRBD configuration */
 byte links[4];       /* each node and its connected peers */
 byte quorate = ABC;
 byte primary;
+byte idle;           /* the end of a live migration that has no running guest */
 byte complete;       /* UpToDate, as opposed to Inconsistent */
 byte hasAllWrites;   /* the truth, which neither DRBD nor the coordinator knows */
 byte unreported;     /* nodes with a change that the coordinator has not heard of */
@@ -89,7 +90,7 @@ inline settle() {
 
 inline write(n) {
   /* The volume has one writer, which builds on every acknowledged write. */
-  assert((primary & quorate) == ONLY(n));
+  assert((primary & quorate & ~idle) == ONLY(n));
   assert(IN(hasAllWrites, n));
 
   hasAllWrites = ONLY(n);

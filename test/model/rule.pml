@@ -1,6 +1,7 @@
 /*
  * The rule of docs/explanation/replica-safety.md, through one replica move and one change of the
- * attachment. The names follow coordinator/src/kinds/storage/replica.
+ * attachment, with or without dual-primary mode. The names follow
+ * coordinator/src/kinds/storage/replica.
  */
 #include "drbd.pml"
 
@@ -15,11 +16,13 @@
 #define ATTACH_GUARD     8
 #define MEMBERSHIP_GUARD 9
 #define REMOVAL_GUARD    10
+#define HANDOVER_GUARD   11
 
 /* What the rule must allow. A run that looks for one of these stops when it gets there. */
-#define FAILOVER 11
-#define MOVE     12
-#define HEALING  13
+#define FAILOVER 12
+#define MOVE     13
+#define HEALING  14
+#define HANDOVER 15
 
 byte variant;
 #define WITHOUT(part)  (variant == part)
@@ -55,7 +58,8 @@ hidden byte replica, other, proofRound, keepsUp, isProven, inSync, unconfirmed, 
 
 #define COPIES  (members & diskful)
 #define FRESH   (acknowledged & members & ~offline)
-#define SERVING (attached & saysPrimary & saysQuorate)
+#define IS_SHARED (SIZE(attached) == 2)
+#define SERVING (IS_SHARED -> 0 : attached & saysPrimary & saysQuorate)
 #define STOPPED ((wasOutvoted | poweredOff) & ~released)
 
 #define SEES_A(n) (IN(members, n) && IN(saysLinks[n], A))
@@ -209,19 +213,41 @@ inline applyDesiredState(n) {
   PUT(primary, n, IN(attached, n))
 }
 
-inline attach(n) {
-  canAttach && !IN(attached, n) && !mayStillWrite && REPORTS_HAVE_ARRIVED &&
+#define ATTACHABLE (isQuorumTrusted -> current : confirmed)
+
+/* `source` has the node that stays attached for a live migration, if any. */
+inline attach(n, source) {
+  canAttach && !IN(attached, n) && !(mayStillWrite & ~source) && REPORTS_HAVE_ARRIVED &&
+  !(source & ~(attached & ~offline & saysLinks[n])) &&
   IN(COPIES & saysComplete & saysQuorate, n) &&
-  (IN((isQuorumTrusted -> current : confirmed), n) || WITHOUT(ATTACH_GUARD)) ->
+  (IN(ATTACHABLE, n) || WITHOUT(ATTACH_GUARD)) ->
   canAttach = false;
   reconfigure();
-  attached = ONLY(n);
+  attached = source | ONLY(n);
+  PUT(idle, n, source);
   ADD(writers, n);
   oldest[n] = members
 }
 
+/* The source is lost, or reports that its guest is gone. The guest may then start on the target. */
+inline settleHandover() {
+  IS_SHARED && REPORTS_HAVE_ARRIVED && (!HAS_NEWS(A) || !IN(mayStillWrite, A)) ->
+  PUT(idle, A, !offline);
+  beginEpoch(ONLY(A));
+
+  if
+  :: WITHOUT(HANDOVER_GUARD) ||
+     (!offline && IN(saysInSync[A], B) && IN(saysLinks[B], A)) ||
+     (IN(ATTACHABLE, B) && (offline || IN(saysLinks[A], B))) ->
+     REACHED(HANDOVER);
+     attached = ONLY(B);
+     REMOVE(idle, B)
+  :: else -> attached = 0; beginEpoch(ONLY(B))
+  fi
+}
+
 inline removeSource(n) {
-  members == ABCD && IN(saysComplete, D) && !IN(mayStillWrite, n) &&
+  members == ABCD && !IS_SHARED && IN(saysComplete, D) && !IN(mayStillWrite, n) &&
   CAN_CHANGE_VOTERS && REPORTS_HAVE_ARRIVED && ((USABLE & ~ONLY(n)) || WITHOUT(REMOVAL_GUARD)) ->
   WHEN(!offline) REACHED(MOVE) END;
   WHEN(IN(offline & primary & ~poweredOff, n)) REACHED(HEALING) END;
@@ -265,8 +291,8 @@ init {
     :: IN(members & ~offline, A) -> ADD(offline, A)
 
     /* DRBD. The new replica syncs from whichever peer it reaches. */
-    :: d_step { IN(primary & quorate, A) -> write(A); skip }
-    :: d_step { IN(primary & quorate, B) -> write(B); WHEN(IN(primary & ~poweredOff, A)) REACHED(FAILOVER) END }
+    :: d_step { IN(primary & quorate & ~idle, A) -> write(A); skip }
+    :: d_step { IN(primary & quorate & ~idle, B) -> write(B); WHEN(IN(primary & ~idle & ~poweredOff, A)) REACHED(FAILOVER) END }
     :: !IN(complete, D) && (links[D] & complete) -> ADD(complete, D)
 
     /* The agents of A and B can lag behind by any amount. */
@@ -280,8 +306,10 @@ init {
 
     /* The coordinator fences, detaches, attaches, and starts and ends the move. */
     :: IS_LOST_A && !poweredOff && REPORTS_HAVE_ARRIVED -> ADD(poweredOff, A)
-    :: IN(attached, A) -> attached = 0; beginEpoch(ONLY(A))
-    :: d_step { attach(B) }
+    :: attached == ONLY(A) -> attached = 0; beginEpoch(ONLY(A))
+    :: d_step { attach(B, 0) }
+    :: d_step { attach(B, ONLY(A)) }
+    :: d_step { settleHandover() }
     :: members == ABC && (current & ~offline) && CAN_CHANGE_VOTERS && REPORTS_HAVE_ARRIVED ->
        members = ABCD; reconfigure(); isQuorumTrusted = false
     :: d_step { removeSource(A) }

@@ -33,6 +33,8 @@ type Pair = readonly [a: string, b: string, c: string]
 async function createPair(scenario: Scenario): Promise<Pair> {
   await scenario.run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
   await scenario.createVolume('v', { replicas: 2 })
+  // By then, the agents have acknowledged their desired state.
+  await scenario.wait(1_000)
 
   const [a, b, c] = statusOf(scenario).replicas.map(({ node }) => node)
   return [a!, b!, c!]
@@ -241,4 +243,74 @@ it('does not override quorum on the word of a restored cluster state', () =>
 
     const refusal = await attempt('AttachVolume', { ...ATTACH, node: b })
     expect(refusal?.details.join()).toContain('--force')
+  }))
+
+describe('a diskless client on the only free node', () => {
+  async function attachClient(scenario: Scenario): Promise<string> {
+    await scenario.createVolume('v', { replicas: 3 })
+    const node = ['n1', 'n2', 'n3', 'n4'].find((one) => !dataNodes(scenario).includes(one))!
+    await scenario.run('AttachVolume', { ...ATTACH, node })
+    await untilWritten(scenario)
+    return node
+  }
+
+  it.each(['add', 'drain', 'healing'])('gets a replica by %s while it writes', (cause) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { faults, host, run, state, until } = scenario
+      const client = await attachClient(scenario)
+      const other = dataNodes(scenario)[0]!
+
+      if (cause === 'add') await run('AddReplica', { volume: 'v', node: client, pool: '' })
+      if (cause === 'drain') await run('DrainNode', { node: other, concurrency: 0 })
+      if (cause === 'healing') faults.powerOff(other)
+      await until(() => host(client).replicated.list()[0]?.disk === 'UpToDate')
+      await until(() => state().runningOperations().length === 0)
+      await untilWritten(scenario)
+
+      await run('DetachVolume', { volume: 'v', node: client })
+      expect(dataNodes(scenario)).toContain(client)
+      expect(dataNodes(scenario).includes(other)).toBe(cause === 'add')
+    }),
+  )
+
+  it('becomes the tiebreaker', () =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const client = await attachClient(scenario)
+      await scenario.run('RemoveReplica', { volume: 'v', node: dataNodes(scenario)[0]! })
+      await untilWritten(scenario)
+
+      expect(statusOf(scenario).replicas.at(-1)).toMatchObject({ node: client, role: 'TieBreaker' })
+    }))
+})
+
+it('keeps a replica whose only peer is dead but not Offline yet', () =>
+  runScenario({}, async (scenario) => {
+    const [a, b] = await createPair(scenario)
+    await scenario.run('AttachVolume', { ...ATTACH, node: a })
+    await untilWritten(scenario)
+    scenario.faults.destroy(a)
+    await scenario.wait(1_000)
+
+    const refusal = await scenario.attempt('RemoveReplica', { volume: 'v', node: b })
+
+    expect(refusal?.message).toContain(`${a} may have just failed`)
+  }))
+
+it('does not reuse a replica that a restored cluster state has turned back into a tiebreaker', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, faults, run, wait, world } = scenario
+    const [a, , c] = await createPair(scenario)
+    const add = { volume: 'v', node: c, pool: '' }
+    const backup = world.disk.clone()
+
+    await run('AddReplica', add)
+    await wait(5_000)
+    faults.restore(backup)
+    await wait(10_000)
+    await run('AttachVolume', { ...ATTACH, node: a })
+    await untilWritten(scenario)
+
+    expect((await attempt('AddReplica', add))?.message).toContain(
+      `pool ${c}/local has a foreign copy`,
+    )
   }))

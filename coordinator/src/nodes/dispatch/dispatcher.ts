@@ -182,7 +182,12 @@ async function recordReport(
   const { admission, pipeline } = options
   if (observed.full && awaitsReport(pipeline.state, session.link.node))
     await recoverNode(options, session, observed)
-  await recordObserved(pipeline, admission, session, observed)
+
+  // A full report ends a gap in the replicas' reports. An agent that has lost its ledger begins
+  // with an empty one, and reports its replicas only after it has received its desired state.
+  const full = observed.full || !session.hasReportedReplicas
+  session.hasReportedReplicas ||= observed.replicas.length > 0
+  await recordObserved(pipeline, admission, session, { ...observed, full })
 }
 
 function noteHeartbeat(

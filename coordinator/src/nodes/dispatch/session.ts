@@ -39,6 +39,7 @@ export interface Session {
   isHeldBack: boolean
   appliedGeneration: number
   ledgerGeneration: number
+  hasReportedReplicas: boolean
   readings: HardwareReadings | undefined
   readonly takesDeltas: boolean
   readonly tellsHolders: boolean
@@ -87,6 +88,7 @@ export function newSession(
     setsGuestPasswords: hello.setsGuestPasswords === true,
     sent: undefined,
     sentGeneration: 0,
+    hasReportedReplicas: false,
     sentAt: 0,
     timer: undefined,
     over: undefined,

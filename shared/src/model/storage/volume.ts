@@ -30,6 +30,8 @@ export interface PossibleWriter {
   readonly memberships: readonly Membership[]
   /** It was outvoted when the volume failed over or changed voters, and has not been seen since. */
   readonly wasOutvoted?: boolean
+  /** When the node had last reported on the volume at that moment. */
+  readonly lastReportedAt?: number
 }
 
 /** One copy or tiebreaker of a volume on one node. */

@@ -86,6 +86,10 @@ function whyStale(state: StateView, volume: Volume, own: Replica): MembershipObs
 
   const problem = `${newer.node} may have writes that ${own.node} lacks`
   if (usableReplicas(state, volume).some(({ node }) => node === newer.node)) {
+    // Between connected replicas, the proof comes with their next reports.
+    if (newer.evidence === 'Missing' && isConnected(own, newer.node)) {
+      return { problem, remedy: 'try again shortly' }
+    }
     return { problem, remedy: `restore the replication link between ${newer.node} and ${own.node}` }
   }
 

@@ -1,6 +1,6 @@
 /** Names the replicas that may have writes which another one lacks. */
 import { formatSize, type Replica, type Volume } from '@keelson/shared/model'
-import { connectedReplicas, type StateView } from '../../../state/index.ts'
+import { connectedReplicas, needsQuorum, type StateView } from '../../../state/index.ts'
 import { hasComparedWith, unsentBytes } from './connections.ts'
 import { isJudgedAfter, reportsWritesFor, rivalsOf } from './current-replicas.ts'
 import { isFresh } from './epochs.ts'
@@ -35,6 +35,18 @@ export function replicasNewerThan(
 
   const possible = isCurrent(own) ? awaitedProof(volume, own) : missingProof(state, volume, own)
   return [...reported, ...possible.filter(({ node }) => reported.every((one) => one.node !== node))]
+}
+
+/** An attach need not wait for a report if quorum keeps DRBD from promoting stale data anyway. */
+export function obstaclesToUse(
+  state: StateView,
+  volume: Volume,
+  own: Replica,
+): readonly NewerReplica[] {
+  const isGuarded = needsQuorum(state, volume) && !volume.status.isQuorumUntrusted
+  return replicasNewerThan(state, volume, own).filter(
+    ({ evidence }) => evidence !== 'Awaited' || !isGuarded,
+  )
 }
 
 /** Whether another replica has every write that this one has. */

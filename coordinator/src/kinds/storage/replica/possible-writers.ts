@@ -83,6 +83,12 @@ export function isOutvoted(state: StateView, volume: Volume, writer: PossibleWri
     .some((one) => holdsMajority(one, writer.memberships, (node) => against.includes(node)))
 }
 
+/** The writer with the verdict that it is outvoted, which holds until it is seen again. */
+export function asOutvoted({ status }: Volume, writer: PossibleWriter): PossibleWriter {
+  const lastReportedAt = status.replicas.find(({ node }) => node === writer.node)?.reportedAt ?? 0
+  return { ...writer, wasOutvoted: true, lastReportedAt }
+}
+
 /** Whether the replica's node has applied the volume's present membership, and no other. */
 export function hasAppliedMembership(state: StateView, volume: Volume, replica: Replica): boolean {
   if (!isFresh(state, replica)) return false
@@ -110,10 +116,13 @@ function nextWriter(state: StateView, volume: Volume, node: string): PossibleWri
   // What happens to the volume after the last write does not concern that write.
   if (before?.stage === 'Released' && stage === 'Released') return before
 
-  // DRBD regains quorum only by connecting to a peer.
-  const wasOutvoted = before?.wasOutvoted && isNodeLost(state, volume, node)
-  const memberships = nextMemberships(state, volume, before, replica)
-  return { node, stage, memberships, ...(wasOutvoted && { wasOutvoted }) }
+  const next = { node, stage, memberships: nextMemberships(state, volume, before, replica) }
+
+  // DRBD regains quorum only by connecting to a peer. During an upgrade, the node may have come and
+  // gone under a coordinator of 0.4.0, which records its reports but leaves the verdict in place.
+  const hasReportedSince = (replica?.reportedAt ?? 0) > (before?.lastReportedAt ?? 0)
+  const staysOutvoted = before?.wasOutvoted && !hasReportedSince && isNodeLost(state, volume, node)
+  return staysOutvoted ? asOutvoted(volume, next) : next
 }
 
 function nextStage(

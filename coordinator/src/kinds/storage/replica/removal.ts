@@ -23,7 +23,7 @@ import { replicasNewerThan } from './newer-data.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { mayStillWrite } from './safety-rule.ts'
 import { isTransferred } from './transfer.ts'
-import { connectedPeerOf, isUsedOn } from './unreachable-node.ts'
+import { connectedPeerOf, hasVanished, isUsedOn } from './unreachable-node.ts'
 import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
 
 /** The circumstances of a removal. */
@@ -184,6 +184,9 @@ function whyLastCurrent(
   const { node } = leaving
   const healthy = others.filter((one) => isHealthy(state, volume, one))
   if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
+  if (healthy.every((one) => hasVanished(state, volume, one))) {
+    return { problem: `${healthy[0].node} may have just failed`, remedy: 'try again shortly' }
+  }
   if (volume.status.discardingNode === node) return undefined
 
   const problem = `${node} has changes that ${healthy[0].node} lacks`

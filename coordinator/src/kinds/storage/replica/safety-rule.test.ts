@@ -8,11 +8,14 @@ import {
   type Scenario,
 } from '../../../testing/operations/index.ts'
 import { type ReplicationFaults, replicationState } from '../../../testing/replicated.ts'
+import { mayStillWrite } from './safety-rule.ts'
 
 interface Report extends Pick<ReplicationFaults, 'apart' | 'filling'> {
   /** The disconnected peers, one letter each. */
   readonly without?: string
   readonly quorum?: boolean
+  /** Whether DRBD reports on quorum at all. */
+  readonly hasQuorum?: boolean
   readonly disk?: string
   readonly isFirst?: boolean
   /** The peer that is seen as Primary. */
@@ -21,11 +24,15 @@ interface Report extends Pick<ReplicationFaults, 'apart' | 'filling'> {
 
 /** Each of the nodes, one letter each, reports on the volume `v`. */
 function report({ run, state }: ModelCluster, nodes: string, given: Report = {}): void {
-  const { isFirst = false, primary, without = '', ...faults } = given
+  const { hasQuorum = true, isFirst = false, primary, without = '', ...faults } = given
   for (const node of nodes) {
     const apart = new Map([...without].map((peer) => [peer, 0]))
     const desired = deriveDesiredState(state, node).replicas[0]!
-    const seen = replicationState(desired, { quorum: true, apart, ...faults })!
+    const seen = replicationState(desired, {
+      ...(hasQuorum && { quorum: true }),
+      apart,
+      ...faults,
+    })!
     const peers = seen.peers.map((one) =>
       one.node === primary ? { ...one, role: 'Primary' } : one,
     )
@@ -276,4 +283,49 @@ it('fails over although a replica that is stuck in deletion last saw the writer'
   await loseA(cluster)
 
   await cluster.script('volume attach v --node b')
+})
+
+describe('the end of dual-primary mode without a VM', () => {
+  const unsent = (peer: string): Report => ({ apart: new Map([[peer, 4096]]) })
+
+  it.each<[string, Report, Report, string[]]>([
+    ['both are connected', {}, { isFirst: true }, ['b']],
+    ['only the target has written alone', { without: 'b' }, unsent('a'), ['b']],
+    ['the source has written alone', unsent('b'), { without: 'a' }, []],
+    ['both have written alone', unsent('b'), unsent('a'), []],
+    ["the target's report of a broken link is late", { without: 'b' }, {}, []],
+  ])('when %s', async (_, source, target, attached) => {
+    const cluster = await prepareCluster({
+      layout: 'DRBD 8.4',
+      prepare: ['volume attach v --node a'],
+    })
+    cluster.run('AttachVolume', 'v', { volume: 'v', node: 'b', sharedMs: 600_000, force: false })
+    cluster.settle()
+    report(cluster, 'a', { ...source, hasQuorum: false })
+    report(cluster, 'b', { ...target, hasQuorum: false })
+
+    cluster.run('DetachVolume', 'v', { volume: 'v', node: 'a' })
+
+    const { attachments = [] } = cluster.state.volumes.get('v')!.status
+    expect(attachments).toEqual(attached.map((node) => ({ node, attachedAt: expect.any(Number) })))
+  })
+})
+
+it('drops the verdict on a writer that came and went under a coordinator of 0.4.0', async () => {
+  const cluster = await attachedOnA()
+  const { state } = cluster
+  report(cluster, 'bc', { without: 'a' })
+  await loseA(cluster)
+  heal(cluster)
+  const volume = state.volumes.get('v')!
+  expect(mayStillWrite(state, volume, 'a')).toBe(false)
+
+  // That release stores the reports, and copies the fields that it does not know.
+  const replicas = volume.status.replicas.map((one) =>
+    one.node === 'a' ? { ...one, reportedAt: cluster.now() } : one,
+  )
+
+  expect(mayStillWrite(state, { ...volume, status: { ...volume.status, replicas } }, 'a')).toBe(
+    true,
+  )
 })

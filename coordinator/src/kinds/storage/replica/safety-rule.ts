@@ -13,7 +13,7 @@ import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { isConnected, seesUpToDate } from './connections.ts'
 import { isJudgedAfter, isVouchedFor, judgeReplicas, withCurrent } from './current-replicas.ts'
 import { withNewEpoch } from './epochs.ts'
-import { hasAppliedMembership, isOutvoted, nextWriters } from './possible-writers.ts'
+import { asOutvoted, hasAppliedMembership, isOutvoted, nextWriters } from './possible-writers.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 
@@ -45,9 +45,7 @@ export function assessVolume(state: StateView, given: Volume): Volume {
   const volume = applySafetyRule(state, given)
   const writers = volume.status.writers ?? []
   const assessed = writers.map((one) =>
-    one.stage !== 'Released' && isOutvoted(state, volume, one)
-      ? { ...one, wasOutvoted: true }
-      : one,
+    one.stage !== 'Released' && isOutvoted(state, volume, one) ? asOutvoted(volume, one) : one,
   )
 
   return sameData(assessed, writers)
@@ -94,7 +92,7 @@ function recordReconfiguration(state: StateView, volume: Volume): Volume {
   const before = applySafetyRule(state, stored)
   const writers = (volume.status.writers ?? before.status.writers ?? []).map((writer) => {
     const known = findWriter(before, writer.node)
-    return known && isOutvoted(state, before, known) ? { ...writer, wasOutvoted: true } : writer
+    return known && isOutvoted(state, before, known) ? asOutvoted(before, writer) : writer
   })
 
   const changed = withNewEpoch(state, withWriters(volume, writers), () => true)

@@ -4,6 +4,7 @@ import type { StateView } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { isConnected } from './connections.ts'
+import { isReporting } from './epochs.ts'
 
 /** Whether the node may write to the volume: it is attached, or has not finished detaching. */
 export function isUsedOn({ status }: Volume, node: string): boolean {
@@ -35,6 +36,22 @@ export function connectedPeerOf(
     isOnline(state, other.node) &&
     isConnected(other, node)
   return status.replicas.find(sees)?.node
+}
+
+/**
+ * Whether its peers have lost a replica that has not reported this itself. Its node may be dead,
+ * although it counts as online until its heartbeat is overdue.
+ */
+export function hasVanished(state: StateView, volume: Volume, own: Replica): boolean {
+  const hasLostIt = (peer: Replica): boolean =>
+    isReporting(state, peer) &&
+    isConnected(own, peer.node) &&
+    (peer.reportedAt ?? 0) > (own.reportedAt ?? 0) &&
+    peer.replication !== undefined
+
+  return (
+    connectedPeerOf(state, volume, own.node) === undefined && volume.status.replicas.some(hasLostIt)
+  )
 }
 
 /** Whether the node has been offline too long to wait for. */

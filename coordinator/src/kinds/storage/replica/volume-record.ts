@@ -24,6 +24,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
+import { settleHandover } from './handover.ts'
 import { applySafetyRule } from './safety-rule.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
@@ -129,7 +130,8 @@ export function touchNodes(draft: Draft, { status }: Volume): void {
 export const HEALED = 'Healed'
 
 /** Puts a volume with what follows from its replicas: its phase, and what is of no interest now. */
-export function putVolume(draft: Draft, wanted: Volume): void {
+export function putVolume(draft: Draft, given: Volume): void {
+  const wanted = settleHandover(draft, given)
   const { name } = wanted.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
   const { attachments = [], conditions, discardingNode, replicas } = wanted.status

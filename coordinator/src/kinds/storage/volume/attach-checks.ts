@@ -4,7 +4,6 @@ import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/
 import {
   type Draft,
   needsLocalReplica,
-  needsQuorum,
   parkedNode,
   replicationAddressProblem,
   replicationProfileOf,
@@ -15,8 +14,8 @@ import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
 import { isConnected, isOutdatedAndDisconnected } from '../replica/connections.ts'
-import { type NewerReplica, replicasNewerThan } from '../replica/newer-data.ts'
-import { dataReplicas, isCurrent } from '../replica/preconditions.ts'
+import { obstaclesToUse } from '../replica/newer-data.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
 import { acceptAsCurrent } from '../replica/safety-rule.ts'
 import { withStatus } from '../replica/volume-record.ts'
 
@@ -82,32 +81,6 @@ export function withUsableReplica(
   const accepted = newer.length > 0 ? acceptAsCurrent(volume, own) : volume
   if (!loser && discardingNode !== node) return accepted
   return withStatus(accepted, { discardingNode: loser?.node })
-}
-
-/**
- * Whether a second attachment may become the only one. Its replica was current when it was
- * attached, but the first node may have written alone since.
- */
-export function mayTakeOver(state: StateView, volume: Volume, second: Attachment): boolean {
-  const own = dataReplicas(volume).find(({ node }) => node === second.node)
-  if (second.expiresAt === undefined || !own || isCurrent(own)) return true
-
-  // After a completed migration the VM writes here, so this is the volume's data.
-  const hasMigrated = [...state.nodeIndex.vmsOf(volume.meta.name)].every((name) => {
-    const phase = state.virtualMachines.get(name)?.status.phase
-    return phase === 'Running' || phase === 'Migrating'
-  })
-  if (isInUse(own) && hasMigrated) return true
-
-  return obstaclesToUse(state, volume, own).length === 0
-}
-
-/** An attach need not wait for a report if quorum keeps DRBD from promoting stale data anyway. */
-function obstaclesToUse(state: StateView, volume: Volume, own: Replica): readonly NewerReplica[] {
-  const isGuarded = needsQuorum(state, volume) && !volume.status.isQuorumUntrusted
-  return replicasNewerThan(state, volume, own).filter(
-    ({ evidence }) => evidence !== 'Awaited' || !isGuarded,
-  )
 }
 
 /**

@@ -17,7 +17,7 @@ import {
   withReplicasDeleting,
   withStatus,
 } from '../replica/volume-record.ts'
-import { mayTakeOver, requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
+import { requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
 import { isWriterFenced, refuseUnreachableWriter, requireUnused } from './exclusive-access.ts'
 import { writerElsewhere } from './writers.ts'
@@ -157,15 +157,9 @@ function detach(
   isMeant: (one: { readonly node: string }) => boolean,
 ): void {
   const { attachments = [] } = volume.status
-  const isHandover = attachments.some(isMeant)
-  const ended = attachments.filter(
-    (one) => isMeant(one) || (isHandover && !mayTakeOver(draft.state, volume, one)),
-  )
+  const ended = attachments.filter(isMeant)
+  const left = attachments.filter((one) => !isMeant(one))
 
-  // A sole remaining attachment no longer expires.
-  const others = attachments.filter((one) => !ended.includes(one))
-  const isAlone = others.length === 1
-  const left = isAlone ? others.map(({ attachedAt, node }) => ({ node, attachedAt })) : others
   const isClient = (one: Replica) => isIdleClient(one) && isMeant(one)
   const hasClient = volume.status.replicas.some(isClient)
   putAttachments(draft, hasClient ? withReplicasDeleting(volume, isClient) : volume, left)
