@@ -94,15 +94,35 @@ function volumesDiscardedBy(state: StateView, command: Command): readonly string
  * Notes the writes that are destroyed with a node. No disk needs to have them any more, but using
  * the volume without them still takes consent.
  */
-export function recordDestruction({ hosts, journal }: World, dead: SimulatedHost): void {
-  for (const history of journal.histories) {
+export function recordDestruction(world: World, dead: SimulatedHost): void {
+  const { hosts, journal, state } = world
+
+  function record(history: WriteHistory, leaving: readonly string[]): void {
+    const gone = [dead.name, ...leaving]
     for (const own of copiesOf(history, [dead])) {
       const peers = copiesOf(history, hosts).filter(
-        (copy) => copy.node !== dead.name && copy.uid === own.uid && isConsistent(copy),
+        (copy) => !gone.includes(copy.node) && copy.uid === own.uid && isConsistent(copy),
       )
       for (const offset of writesOnlyIn(history, own, peers)) history.destroyed.add(offset)
     }
   }
+
+  // A replica may be deleted in favor of the node's until the coordinator can know of its death.
+  function recordDeletions(volume: Volume): void {
+    const history = journal.find(contentUidOf(volume))
+    const leaving = volume.status.replicas.filter(({ phase }) => phase === 'Deleting')
+    if (history && leaving.length > 0)
+      record(
+        history,
+        leaving.map(({ node }) => node),
+      )
+  }
+
+  for (const history of journal.histories) record(history, [])
+  for (const volume of state()?.volumes.values() ?? []) recordDeletions(volume)
+  world.onVolumeChange((volume) => {
+    if (state()?.nodes.get(dead.name)?.status.phase === 'Online') recordDeletions(volume)
+  })
 }
 
 function writesOnlyIn(history: WriteHistory, own: Copy, others: readonly Copy[]): number[] {

@@ -2,123 +2,215 @@
  * The mix that aims at the replica safety rule. It has no VMs. Faults strike right after DRBD changes
  * state, and the administrator retries each command until the first moment that it is allowed.
  */
+import { createSnapshotCommand } from '@keelson/coordinator/kinds'
 import { sleep } from '@keelson/shared/runtime'
-import type { Answer } from '../admin.ts'
+import { isConnected } from '../../../coordinator/src/kinds/storage/replica/connections.ts'
+import { ACTOR, type Answer } from '../admin.ts'
 import type { SimulatedHost } from '../host.ts'
 import type { Repair } from '../injector.ts'
+import { request } from '../request.ts'
 import { FAULTS } from './faults.ts'
-import { COMMANDS, cancelOperation, OPERATIONS, type Subject } from './operations.ts'
+import { cancelOperation, OPERATIONS, type Subject } from './operations.ts'
 import { anyNode, drawSubset, type Mix, pause, pick, type Run, repeat } from './run.ts'
 
 const RETRY_MS = 500
+/** Long enough for a write. */
+const WRITE_MS = 3_000
 const PATIENCE_MS = 10_000
 /** Long enough for a node to go Offline, and then for healing to begin. */
 const OUTAGE_MS = 30_000
 
-const PARTITIONS = ['powerOff', 'isolate', 'cutReplication', 'cutLink'] as const
-const OTHER_FAULTS = ['delayReports', 'cutControl', 'stopCoordinator', 'confirmOff'] as const
+const PARTITIONS = ['powerOff', 'isolate', 'isolate', 'cutReplication'] as const
+const OTHER_FAULTS = [
+  'cutLink',
+  'delayReports',
+  'cutControl',
+  'stopCoordinator',
+  'confirmOff',
+] as const
 
 const ACTIONS: readonly ((run: Run, subject: Subject) => Promise<unknown>)[] = [
   OPERATIONS.VolumeMove,
   OPERATIONS.VolumeMove,
   OPERATIONS.ReplicaAdd,
-  COMMANDS.removeReplica,
+  removeVoter,
   cancelOperation,
-  rollBack,
 ]
+
+const STEPS = [interruptPromotion, interruptSync, leaveStaleReplica, interruptHandover]
+
+type Resource = ReturnType<SimulatedHost['replicated']['list']>[number]
+
+const isPrimary = ({ role }: Resource): boolean => role === 'Primary'
+const isUpToDate = ({ disk }: Resource): boolean => disk === 'UpToDate'
+const isSyncSource = ({ peers }: Resource): boolean =>
+  peers.some(({ replication }) => replication === 'SyncSource')
 
 /** Two volumes that change their writer and their voters all the time. */
 export const STORAGE_MIX: Mix = { drawVms: () => [], startActors }
 
-function startActors(run: Run): Promise<unknown> {
-  const { drbd, note, rng } = run.world
-  const nextTransition = watchTransitions(run)
+/** What a seed has drawn. */
+interface StorageRun extends Run {
+  readonly mayDestroy: boolean
+  partition(node: string): Repair
+  /** Lets an outage last, and then ends it. */
+  repairLater(repair: Repair | undefined): Promise<void>
+  act(volume: string): Promise<void>
+  /** Resolves in the very step in which the condition becomes true, or after a timeout. */
+  when(condition: () => boolean): Promise<unknown>
+}
 
-  const faults = [...drawSubset(rng, PARTITIONS, 0.5), pick(rng, OTHER_FAULTS)]
-  const actions = drawSubset(rng, ACTIONS, 0.3)
-  const durationMs = pick(rng, [OUTAGE_MS / 3, OUTAGE_MS, 2 * OUTAGE_MS])
-  const destroyChance = pick(rng, [0, 0, 0.5])
-  note(`DRBD ${drbd}; faults: ${[...new Set(faults)]}`)
+function startActors(base: Run): Promise<unknown> {
+  const run = drawStorageRun(base)
+  const { rng } = run.world
 
-  const inject = (node: string): Promise<Repair | undefined> | Repair | undefined =>
-    FAULTS[pick(rng, faults)](run, node)
+  // The steps on one volume follow each other, and overlap with those on the other.
+  const steps = [interruptRollback, ...STEPS, ...drawSubset(rng, STEPS, 0.6)]
+  const workOn = (volume: string): Promise<void> =>
+    repeat(run, pick(rng, [1_000, 4_000]), () => pick(rng, steps)(run, volume))
 
-  /** The node fails before its report of the change has arrived. */
-  async function interruptTransition(): Promise<void> {
-    const node = await Promise.race([nextTransition(), pause(run, OUTAGE_MS)])
-    if (!node || run.signal.aborted) return
-
-    const repair = await inject(node)
-    await pause(run, durationMs)
-    repair?.()
-  }
-
-  /** One replica misses writes, and returns just after those that have them have failed. */
-  async function leaveStaleReplica(): Promise<void> {
-    const volume = pick(rng, run.volumes)
-    const stale = pick(rng, [...holdersOf(run, volume), anyNode(run)])
-    const repairStale = await inject(stale)
-    await pause(run, OUTAGE_MS / 2)
-
-    const others = holdersOf(run, volume).filter((node) => node !== stale)
-    const repairs = run.signal.aborted
-      ? []
-      : others.map((node) => (rng.next() < destroyChance ? destroy(run, node) : inject(node)))
-    await pause(run, 2_000)
-    repairStale?.()
-
-    await pause(run, durationMs)
-    for (const repair of await Promise.all(repairs)) repair?.()
-  }
-
-  async function act(): Promise<void> {
-    const volume = pick(rng, run.volumes)
-    const record = run.world.state()?.volumes.get(volume)
-    if (record) await pick(rng, actions)(run, { volume, record, vm: '', node: anyNode(run) })
-  }
-
+  const fault = FAULTS[pick(rng, OTHER_FAULTS)]
   return Promise.all([
-    repeat(run, pick(rng, [5_000, 30_000]), interruptTransition),
-    repeat(run, pick(rng, [10_000, 30_000]), leaveStaleReplica),
-    repeat(run, pick(rng, [3_000, 10_000, 30_000]), act),
-    ...run.volumes.map((volume) =>
-      repeat(run, pick(rng, [4_000, 15_000, 60_000]), () => changeWriter(run, volume)),
-    ),
+    ...run.volumes.map(workOn),
+    repeat(run, 4 * OUTAGE_MS, async () => run.repairLater(await fault(run, anyNode(run)))),
   ])
 }
 
-/** The returned function waits for a node whose DRBD role, disk state or quorum changes. */
-function watchTransitions({ world }: Run): () => Promise<string> {
-  let check: (() => void) | undefined
-  world.clock.afterEachStep(() => check?.())
+function drawStorageRun(run: Run): StorageRun {
+  const { clock, drbd, note, rng, state } = run.world
+  const partitions = drawSubset(rng, PARTITIONS, 0.6)
+  const actions = drawSubset(rng, ACTIONS, 0.6)
+  const durationMs = pick(rng, [OUTAGE_MS / 3, OUTAGE_MS, OUTAGE_MS])
+  note(`DRBD ${drbd}; faults: ${[...new Set(partitions)]}`)
 
-  return () => {
-    const field = pick(world.rng, ['role', 'role', 'disk', 'quorum'] as const)
-    const read = ({ replicated }: SimulatedHost): string =>
-      String(replicated.list().map((resource) => resource[field]))
-    const host = pick(world.rng, world.hosts)
-    const before = read(host)
+  const watchers = new Set<() => void>()
+  clock.afterEachStep(() => {
+    for (const check of watchers) check()
+  })
 
-    return new Promise((resolve) => {
-      check = () => {
-        if (read(host) === before) return
-        check = undefined
-        resolve(host.name)
-      }
-    })
-  }
+  return Object.assign(run, {
+    mayDestroy: rng.next() < 0.5,
+    partition: (node: string) => FAULTS[pick(rng, partitions)](run, node),
+    repairLater: (repair: Repair | undefined) => pause(run, durationMs).then(repair),
+    async act(volume: string) {
+      const record = state()?.volumes.get(volume)
+      if (!record || run.signal.aborted) return
+      await pick(rng, actions)(run, { volume, record, vm: '', node: anyNode(run) })
+    },
+    async when(condition: () => boolean) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const check = (): void => (condition() ? resolve() : undefined)
+
+      watchers.add(check)
+      await Promise.race([promise, pause(run, PATIENCE_MS)])
+      watchers.delete(check)
+    },
+  })
 }
 
-/** The running nodes that have the volume's data, or write to it. */
-function holdersOf({ world }: Run, volume: string): string[] {
-  const holds = ({ replicated }: SimulatedHost): boolean =>
-    replicated
-      .list()
-      .some(
-        ({ disk, name, role }) => name === volume && (disk === 'UpToDate' || role === 'Primary'),
-      )
+/** The nodes on which the volume's DRBD resource is in such a state. */
+function nodesWhere(
+  { world }: Run,
+  volume: string,
+  has: (resource: Resource) => boolean,
+): string[] {
+  return world.hosts
+    .filter(({ replicated }) => replicated.list().some((one) => one.name === volume && has(one)))
+    .map(({ name }) => name)
+}
 
-  return world.hosts.filter(holds).map(({ name }) => name)
+/** The next node that enters the state fails, before its report of that has arrived. */
+async function interrupt(
+  run: StorageRun,
+  volume: string,
+  has: (resource: Resource) => boolean,
+): Promise<Repair | undefined> {
+  const before = nodesWhere(run, volume, has)
+  const entered = (): string | undefined =>
+    nodesWhere(run, volume, has).find((node) => !before.includes(node))
+
+  await run.when(() => entered() !== undefined)
+  const node = entered()
+  return node === undefined || run.signal.aborted ? undefined : run.partition(node)
+}
+
+/** An attach seems to hang, so its user tries another node. */
+async function interruptPromotion(run: StorageRun, volume: string): Promise<void> {
+  await changeWriter(run, volume)
+  const repair = await interrupt(run, volume, isPrimary)
+
+  await changeWriter(run, volume)
+  await run.repairLater(repair)
+}
+
+/** A change of voters loses a node as a resync begins or ends. */
+async function interruptSync(run: StorageRun, volume: string): Promise<void> {
+  await run.act(volume)
+  const repair = await interrupt(run, volume, pick(run.world.rng, [isUpToDate, isSyncSource]))
+
+  await Promise.all([changeWriter(run, volume), run.act(volume), run.repairLater(repair)])
+}
+
+/** One replica misses writes, and returns just after those that have them have failed. */
+async function leaveStaleReplica(run: StorageRun, volume: string): Promise<void> {
+  const { signal, world } = run
+  const { rng } = world
+  await changeWriter(run, volume)
+  await pause(run, WRITE_MS)
+
+  const secondaries = nodesWhere(run, volume, (one) => isUpToDate(one) && !isPrimary(one))
+  if (secondaries.length === 0 || signal.aborted) return
+  const stale = pick(rng, secondaries)
+  const repairStale = run.partition(stale)
+  await pause(run, 4 * WRITE_MS)
+  if (signal.aborted) return
+
+  const holders = nodesWhere(run, volume, isUpToDate).filter((node) => node !== stale)
+  const isFatal = run.mayDestroy && run.destroyedNode === undefined && holders.length === 1
+  const outages = holders.map((node) =>
+    isFatal ? destroy(run, node) : run.repairLater(run.partition(node)),
+  )
+  await pause(run, WRITE_MS)
+  repairStale()
+
+  for (let attempt = 0; attempt < 4; attempt++) {
+    await pause(run, WRITE_MS)
+    await run.act(volume)
+  }
+  await pause(run, 2 * WRITE_MS)
+  await Promise.all([changeWriter(run, volume), ...outages])
+}
+
+/** A client's live migration loses its link. The client then restarts its work on the target. */
+async function interruptHandover(run: StorageRun, volume: string): Promise<void> {
+  const { admin, faults, mounts, world } = run
+  const status = () => world.state()?.volumes.get(volume)?.status
+  await changeWriter(run, volume)
+  await pause(run, WRITE_MS)
+
+  const source = status()?.attachments?.[0]?.node
+  const others = nodesWhere(run, volume, () => true).filter((node) => node !== source)
+  if (source === undefined || others.length === 0) return
+
+  // Unlike the administrator's attach, this one starts no application.
+  const node = pick(world.rng, others)
+  const share = { volume, node, sharedMs: 10 * OUTAGE_MS, force: false }
+  mounts.remove(volume)
+  mounts.add(source, volume)
+  await request(world, ({ admission }) => admission.plain('AttachVolume', ACTOR, share))
+  await pause(run, WRITE_MS)
+
+  const repair = faults.cutLink(source, node)
+  await pause(run, 3 * WRITE_MS)
+  mounts.remove(volume)
+
+  // The rule assumes that the source's report of a broken link arrives before the detach.
+  const own = status()?.replicas.find((one) => one.node === source)
+  if (own && !isConnected(own, node)) await admin.send('DetachVolume', { volume, node: source })
+  if (status()?.attachments?.every((one) => one.node === node)) mounts.add(node, volume)
+
+  await run.repairLater(repair)
+  await insist(run, Infinity, () => admin.send('DetachVolume', { volume, node: '' }))
 }
 
 /** Repeats a command while it is refused. */
@@ -131,26 +223,46 @@ async function insist({ signal, world }: Run, forMs: number, send: () => Answer)
 }
 
 async function changeWriter(run: Run, volume: string): Promise<void> {
-  const { admin } = run
+  const { admin, world } = run
+  const [previous] = nodesWhere(run, volume, isPrimary)
+  const others = world.hosts.map(({ name }) => name).filter((node) => node !== previous)
+
   await admin.send('DetachVolume', { volume, node: '' })
   await insist(run, PATIENCE_MS, () =>
-    admin.send('AttachVolume', { volume, node: anyNode(run), sharedMs: 0, force: false }),
+    admin.send('AttachVolume', {
+      volume,
+      node: pick(world.rng, others),
+      sharedMs: 0,
+      force: false,
+    }),
   )
 }
 
-/** A rollback needs a detached volume, which `changeWriter` leaves only for moments. */
-async function rollBack(run: Run, subject: Subject): Promise<void> {
-  const { admin } = run
-  const { volume } = subject
-  const snapshot = String(await OPERATIONS.SnapshotCreate(run, subject))
-
-  await admin.send('DetachVolume', { volume, node: '' })
-  await insist(run, PATIENCE_MS, () => admin.send('RollbackSnapshot', { snapshot }))
+/** Prefers the tiebreaker, whose removal turns quorum off. */
+function removeVoter({ admin }: Run, { node, record, volume }: Subject): Answer {
+  const tiebreaker = record.status.replicas.find(({ role }) => role === 'TieBreaker')
+  return admin.send('RemoveReplica', { volume, node: tiebreaker?.node ?? node })
 }
 
-/** At most one node is destroyed. The administrator deletes it, but accepts no data loss. */
-async function destroy(run: Run, node: string): Promise<undefined> {
-  if (run.destroyedNode !== undefined) return
+/** A rollback loses the nodes with the snapshot just as it has begun. */
+async function interruptRollback(run: StorageRun, volume: string): Promise<void> {
+  const { admin, newName, signal } = run
+  const named = { name: newName('snapshot'), labels: {}, dryRun: false }
+  await admin.sendCommand((admission) => createSnapshotCommand(admission, ACTOR, named, volume))
+  await pause(run, WRITE_MS)
+
+  await admin.send('DetachVolume', { volume, node: '' })
+  await pause(run, WRITE_MS)
+  const refusal = await admin.send('RollbackSnapshot', { snapshot: named.name })
+  if (refusal || signal.aborted) return
+
+  const repairs = nodesWhere(run, volume, isUpToDate).map(run.partition)
+  await pause(run, OUTAGE_MS)
+  await Promise.all(repairs.map(run.repairLater))
+}
+
+/** The administrator deletes the destroyed node, but accepts no data loss. */
+async function destroy(run: Run, node: string): Promise<void> {
   run.destroyedNode = node
   run.faults.destroy(node)
 
