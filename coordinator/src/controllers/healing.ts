@@ -1,4 +1,4 @@
-/** Controller that replaces the replicas of offline nodes and failed pools, and removes lost nodes. */
+/** Replaces the replicas of offline nodes and failed pools, and removes lost nodes. */
 import type { Clock } from '@keelson/shared/runtime'
 import {
   type Admission,

@@ -28,8 +28,8 @@ import {
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
-import { isInFailedPool } from '../pool/failed.ts'
 import { attachedUser, vmRequiringLocalReplica } from './busy.ts'
+import { isInFailedPool } from './failed-pools.ts'
 import {
   findSourceAndTarget,
   keepBothEnds,

@@ -1,4 +1,4 @@
-/** Finds failed pools, whose replicas can be neither used nor deleted although the node is online. */
+/** Finds failed pools, whose replicas an online node can neither use nor delete. */
 import type { Replica, StoragePool } from '@keelson/shared/model'
 import { createSelection, poolId, type StateView } from '../../../state/index.ts'
 import { isShutDown } from '../../common/lookup.ts'
