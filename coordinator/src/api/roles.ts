@@ -15,6 +15,7 @@ const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
     'CreateSnapshot',
     'CreateSnapshotGroup',
     'OpenConsole',
+    'OpenDisplay',
     'OpenSsh',
     'WriteConsole',
     'CaptureScreen',
