@@ -38,6 +38,7 @@ const USUAL = [
   'apps',
   'lists',
   'quotas',
+  'noisy-tenant',
   'networks',
   'console',
   'cli',

@@ -30,6 +30,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   'thin-move': async () => (await import('../lab/bench/thin-move.ts')).benchThinMove,
   migration: async () => (await import('./migration.ts')).benchMigration,
   networks: async () => (await import('./networks.ts')).benchNetworks,
+  'noisy-tenant': async () => (await import('./noisy-tenant.ts')).benchNoisyTenant,
   orders: async () => (await import('./kubernetes-apps.ts')).benchOrders,
   quotas: async () => (await import('./tenants.ts')).benchQuotas,
   restart: async () => (await import('./kubernetes-restart.ts')).benchRestart,

@@ -13,14 +13,14 @@ import {
 import { placementReportCodec } from '@keelson/shared/codec'
 import { messagesOf } from '@keelson/shared/contract'
 import { CODES, KeelsonError } from '@keelson/shared/errors'
-import type { CallContext, ServiceMethods, UnaryHandler } from '@keelson/shared/grpc'
-import type { PlacementReport } from '@keelson/shared/model'
+import type { ServiceMethods, UnaryHandler } from '@keelson/shared/grpc'
+import { type PlacementReport, topLevelTenant } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { refuseField } from '../kinds/index.ts'
 import { createScratchPipeline } from '../store/commit/index.ts'
 import { requireReadAccess, rpcMethodName } from './authorization.ts'
 import { checkNestedRequest } from './request-limits.ts'
-import type { CurrentTerm } from './term.ts'
+import type { CurrentTerm, ScheduledContext } from './term.ts'
 
 /** Services with their handlers, behind the rules for tenants. */
 export type Services = readonly (readonly [ServiceMethods, object])[]
@@ -41,14 +41,15 @@ export function checkChangesHandler(
   // Each check holds a copy of the state.
   const queue = createKeyedQueue(2)
 
-  async function check(calls: readonly ProposedCall[], context: CallContext) {
+  async function check(calls: readonly ProposedCall[], context: ScheduledContext) {
     context.signal.throwIfAborted()
     const term = current()
-    const pipeline = await createScratchPipeline(term.pipeline)
+    const pause = (): Promise<void> => context.takeTurn?.() ?? setImmediate()
+    const pipeline = await createScratchPipeline(term.pipeline, pause)
     const routes = routesOf(servicesOn(() => ({ ...term, pipeline })))
     const refusals: RefusedCall[] = []
     for (const [index, call] of calls.entries()) {
-      await setImmediate()
+      await pause()
       context.signal.throwIfAborted()
       const route = routes.get(call.method)
       if (!route) refuseField(`calls[${index}].method`, 'must create or update a resource')
@@ -70,7 +71,7 @@ export function checkChangesHandler(
     requireReadAccess(context)
     const { identity } = context
     const caller = identity.kind === 'user' ? (identity.tenant ?? '') : ''
-    return queue.run(caller, () => check(calls, context))
+    return queue.run(topLevelTenant(caller), () => check(calls, context))
   }
 }
 

@@ -9,6 +9,7 @@ export {
   createAnonymousLimit,
   createRateLimit,
   createRecorder,
+  createTenantScheduler,
   forwardingHeaders,
   withInterceptors,
 } from './audit/index.ts'

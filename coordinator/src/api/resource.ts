@@ -41,7 +41,7 @@ import {
 } from './listing/index.ts'
 import { authorizeMutation } from './mutation.ts'
 import { presentWatchStep } from './present.ts'
-import type { CurrentTerm, Term } from './term.ts'
+import type { CurrentTerm, ScheduledContext, Term } from './term.ts'
 
 /** Any record with an identity. */
 interface Item {
@@ -111,7 +111,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     return response
   }
 
-  async function* watchAll(request: WatchRequest, context: CallContext) {
+  async function* watchAll(request: WatchRequest, context: ScheduledContext) {
     requireReadAccess(context)
     const term = current(context)
     const { labelSelector = '', name = '', resourceVersion } = request
@@ -120,6 +120,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
       kind,
       table: tableOf(term),
       signal: context.signal,
+      takeTurn: context.takeTurn,
       resourceVersion: Number(resourceVersion),
       matches: (one) =>
         (name === '' || matchesName(name, one.meta.name, one.meta.tenant)) &&

@@ -43,3 +43,9 @@ export interface Term {
  * only reads gives its context: a caller may ask for what was last known instead.
  */
 export type CurrentTerm = (context?: CallContext) => Term
+
+/** A call that shares the main thread with other tenants; see `audit/scheduler.ts`. */
+export interface ScheduledContext extends CallContext {
+  /** To be awaited before each further piece of work. Absent if the caller is not limited. */
+  readonly takeTurn?: (() => Promise<void>) | undefined
+}

@@ -285,6 +285,11 @@ function isLetGo(kind: string, value: unknown): boolean {
 async function pruneHistory(options: ControllerOptions, signal: AbortSignal): Promise<void> {
   const { pipeline, admission, clock, keepEvents, keepOperations } = options
   const { state } = pipeline
+  // A table remembers deleted IDs until it is next listed.
+  for (const kind of ['event', 'operation', 'idempotencyKey', 'formerName'] as const) {
+    state.table(kind).sortedIds()
+  }
+
   while (!signal.aborted && expiredRecords(state, clock.now()).length > 0)
     await pipeline.submit(admission.plain('ExpireRecords', 'controller/history', {}))
   while (!signal.aborted) {

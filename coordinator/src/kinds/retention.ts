@@ -1,6 +1,17 @@
 /** Expires idempotency keys and former names. One tenant cannot push out those of another. */
-import { MAXIMUM_WRITES, type StateView, type Write } from '../state/index.ts'
+
+import {
+  createSurplusFinder,
+  createTally,
+  isAllowanceUsed,
+  MAXIMUM_WRITES,
+  type StateView,
+  type TenantAllowance,
+  type Write,
+} from '../state/index.ts'
 import type { CommandOf, Decision } from './common/command.ts'
+import { RETRY_PERIOD_MS, refuseTooManyIds } from './common/request-id.ts'
+import type { FormerName } from './former-names.ts'
 
 declare module './common/command.ts' {
   interface Commands {
@@ -8,24 +19,47 @@ declare module './common/command.ts' {
   }
 }
 
-const DAY_MS = 86_400_000
-const RETENTION = [
-  { kind: 'idempotencyKey', maxAgeMs: DAY_MS, maxPerTenant: 10_000 },
-  { kind: 'formerName', maxAgeMs: 365 * DAY_MS, maxPerTenant: 10_000 },
-] as const
+const MAX_AGE_MS = { idempotencyKey: RETRY_PERIOD_MS, formerName: 365 * 86_400_000 } as const
+const IDEMPOTENCY_KEYS: TenantAllowance = { limit: 100_000, reserved: 1_000 }
+/** For a top-level tenant and its descendants together. */
+const MAX_FORMER_NAMES = 10_000
 
-/** The deletions that are due. */
+const findSurplusNames = createSurplusFinder<FormerName>({
+  shareOf: ({ tenant }) => tenant || '/',
+  orderOf: ({ time }) => time,
+  totalFactor: Number.POSITIVE_INFINITY,
+})
+
+const countKeys = createTally(({ tenant }: { readonly tenant: string }) => tenant)
+
+/** Raises RESOURCE_EXHAUSTED unless another idempotency key of the tenant can be remembered. */
+export function requireKeyAllowance(state: StateView, tenant: string): void {
+  if (isAllowanceUsed(countKeys(state.table('idempotencyKey')), tenant, IDEMPOTENCY_KEYS)) {
+    refuseTooManyIds(tenant, 'idempotency key', IDEMPOTENCY_KEYS)
+  }
+}
+
+/** Deletions that are due, as many as fit in one transaction. */
 export function expiredRecords(state: StateView, now: number): Write[] {
-  return RETENTION.flatMap(({ kind, maxAgeMs, maxPerTenant }) => {
-    const table = state.table(kind)
-    const rows = table.sortedIds().map((id) => ({ id, record: table.get(id)! }))
-    return [...Map.groupBy(rows, ({ record }) => record.tenant).values()].flatMap((own) => {
-      if (own.length > maxPerTenant) own.sort((a, b) => b.record.time - a.record.time)
-      return own
-        .filter(({ record }, index) => index >= maxPerTenant || record.time + maxAgeMs < now)
-        .map(({ id }): Write => ({ kind, id, value: undefined }))
-    })
-  })
+  const expired: Write[] = []
+
+  for (const kind of ['idempotencyKey', 'formerName'] as const) {
+    for (const [id, { time }] of state.table(kind).entries()) {
+      if (time + MAX_AGE_MS[kind] < now) expired.push({ kind, id, value: undefined })
+      if (expired.length === MAXIMUM_WRITES) return expired
+    }
+  }
+  return expired.length > 0 ? expired : surplusNames(state).slice(0, MAXIMUM_WRITES)
+}
+
+function surplusNames(state: StateView): Write[] {
+  const table = state.table('formerName')
+  const surplus = new Set(findSurplusNames(state, table, MAX_FORMER_NAMES))
+  if (surplus.size === 0) return []
+
+  return [...table.entries()]
+    .filter(([, name]) => surplus.has(name))
+    .map(([id]): Write => ({ kind: 'formerName', id, value: undefined }))
 }
 
 /** Deletes as many as fit in one transaction. */
@@ -33,6 +67,6 @@ export function decideExpireRecords(
   state: StateView,
   { stamp }: CommandOf<'ExpireRecords'>,
 ): Decision {
-  const writes = expiredRecords(state, stamp.now).slice(0, MAXIMUM_WRITES)
+  const writes = expiredRecords(state, stamp.now)
   return { writes, outcome: { name: '' } }
 }

@@ -26,6 +26,7 @@ import {
   createRateLimit,
   createRecorder,
   createRequestScreen,
+  createTenantScheduler,
   forwardingHeaders,
   type Term,
   withIdempotencyKeys,
@@ -118,6 +119,7 @@ export function createApiListener(
     counts?.set(tenant, (counts.get(tenant) ?? 0) + 1)
   }
   const limit = createRateLimit(clock, options.tenantRateLimit, onLimited)
+  const scheduler = createTenantScheduler(clock, options.tenantRateLimit, onLimited)
   const limitAddress = createAnonymousLimit(clock, options.anonymousRateLimit, onLimited)
   const limitAnonymous = (call: Pick<CallContext, 'header' | 'peer'>): void =>
     limitAddress(clientAddress(call, term()?.pipeline.state))
@@ -150,7 +152,7 @@ export function createApiListener(
       },
     },
     onUnauthenticated: auditRefusal,
-    screen: createRequestScreen(() => termFor(), { limit, limitAnonymous, recorder }),
+    screen: createRequestScreen(() => termFor(), { limit, limitAnonymous, recorder, scheduler }),
     log,
     port,
     reports,
@@ -166,7 +168,7 @@ export function createApiListener(
       forwardingHeaders: vouchFor,
     }),
   })
-  const audited = withInterceptors(server, { limit, limitAnonymous, recorder })
+  const audited = withInterceptors(server, { limit, limitAnonymous, recorder, scheduler })
   return { ...withIdempotencyKeys(audited, () => termFor()), auditRefusal }
 }
 

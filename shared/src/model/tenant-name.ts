@@ -31,6 +31,14 @@ export function tenantAncestry(tenant: string): readonly string[] {
   return names
 }
 
+/**
+ * "shop" for "shop-web"; the root and the empty name stand for themselves. Limits apply to this
+ * tenant, because it can create descendants at will.
+ */
+export function topLevelTenant(tenant: string): string {
+  return tenantAncestry(tenant).at(-2) ?? tenant
+}
+
 const NAMESPACE = 'tenant-'
 
 /** The namespace of Kubernetes that has what a tenant owns. */

@@ -8,6 +8,8 @@ import type { Message } from '../tenancy/index.ts'
 import { whenCounted } from './anonymous-limit.ts'
 import type { RateLimit } from './rate-limit.ts'
 import type { Recorder } from './recorder.ts'
+import { withScheduling } from './scheduled-calls.ts'
+import type { TenantScheduler } from './scheduler.ts'
 
 type Handler = (request: Message, context: CallContext) => unknown
 
@@ -15,6 +17,7 @@ type Handler = (request: Message, context: CallContext) => unknown
 export interface Interceptors {
   readonly recorder: Recorder | undefined
   readonly limit: RateLimit
+  readonly scheduler?: TenantScheduler | undefined
   /** Counts a call without valid credentials, or refuses it. */
   readonly limitAnonymous?: (context: CallContext) => void
 }
@@ -28,7 +31,10 @@ export function withInterceptors(server: Server, interceptors: Interceptors): Se
         const { path, requestStream, responseStream } = service[key]!
         const handle = withAnonymousLimit(inner, { path, requestStream }, interceptors)
         if (requestStream) return [key, session(handle, interceptors)]
-        return [key, (responseStream ? stream : unary)(handle, interceptors)]
+
+        const { scheduler } = interceptors
+        const scheduled = scheduler ? withScheduling(handle, responseStream, scheduler) : handle
+        return [key, (responseStream ? stream : unary)(scheduled, interceptors)]
       })
       server.serve(service, Object.fromEntries(wrapped))
     },

@@ -1,9 +1,10 @@
 /**
- * A token bucket per tenant. Calls over the limit are delayed before any is refused, so clients
- * that never retry, as released ones do, only slow down.
+ * A token bucket per tenant, whose rate is divided among the busy tenants of a top-level tenant.
+ * Calls over the limit are delayed before any is refused, so clients that never retry slow down.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext } from '@keelson/shared/grpc'
+import { topLevelTenant } from '@keelson/shared/model'
 import { type Clock, createSteadyClock, sleep } from '@keelson/shared/runtime'
 import { tenantOf } from '../tenancy/index.ts'
 
@@ -13,7 +14,7 @@ export type RateLimit = (
 ) => Promise<void> | undefined
 
 /** An idle tenant saves up the requests of this period. */
-const BURST_MS = 10_000
+export const BURST_MS = 10_000
 const MAX_DELAY_MS = 5_000
 /** Keys and mouse movements have their own bucket, so that a busy script cannot freeze a screen. */
 const CONSOLE_INPUT_PER_SECOND = 1_000
@@ -25,16 +26,24 @@ export function createRateLimit(
   onLimited: (tenant: string) => void,
 ): RateLimit {
   const clock = createSteadyClock(wall)
-  /** When each bucket will be full again. */
-  const fullAt = new Map<string, number>()
+  /** By top-level tenant and tenant, when each bucket will be full again. */
+  const groups = new Map<string, Map<string, number>>()
   return (context) => {
     const tenant = tenantOf(context)
     if (tenant === undefined || perSecond === 0) return undefined
     const isInput = context.method.endsWith('/WriteConsole')
-    const bucket = isInput ? `${tenant}/input` : tenant
+    const group = `${topLevelTenant(tenant)}${isInput ? '/input' : ''}`
     const rate = isInput ? Math.max(perSecond, CONSOLE_INPUT_PER_SECOND) : perSecond
     const now = clock.now()
-    const next = Math.max(fullAt.get(bucket) ?? now, now) + 1_000 / rate
+
+    const fullAt = groups.get(group) ?? new Map<string, number>()
+    groups.set(group, fullAt)
+    for (const [other, time] of fullAt) {
+      if (time <= now) fullAt.delete(other)
+    }
+
+    const busyTenants = fullAt.size + (fullAt.has(tenant) ? 0 : 1)
+    const next = (fullAt.get(tenant) ?? now) + (busyTenants * 1_000) / rate
     const delayMs = Math.round(next - now - BURST_MS)
     if (delayMs > 0) onLimited(tenant)
     if (delayMs > MAX_DELAY_MS)
@@ -43,7 +52,7 @@ export function createRateLimit(
         `tenant "${tenant}" exceeds its rate limit of ${rate} requests per second`,
         { reason: 'rate-limited', details: ['nothing was changed; try again in a few seconds'] },
       )
-    fullAt.set(bucket, next)
+    fullAt.set(tenant, next)
     return delayMs > 0 ? sleep(clock, delayMs, context.signal) : undefined
   }
 }

@@ -19,6 +19,7 @@ import {
   findResource,
   KINDS,
   refuseField,
+  requireKeyAllowance,
 } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { requireWriteAccess, rpcMethodName } from '../authorization.ts'
@@ -72,6 +73,7 @@ export function withIdempotencyKeys(server: Server, current: CurrentTerm): Serve
         const { settled, state } = current().pipeline
         const applied = state.table('idempotencyKey').get(id)
         if (!applied) {
+          requireKeyAllowance(state, tenant)
           const kinds = resourcesIn(method, request).map(({ kind }) => kind)
           const conditions = { key: { id, kinds, requestHash, tenant } }
           return handle(request, { ...context, conditions })

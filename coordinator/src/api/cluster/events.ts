@@ -4,10 +4,10 @@ import { eventCodec, int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type Event, eventMessage } from '@keelson/shared/model'
-import { eventsAfter, type StateView } from '../../state/index.ts'
+import { eventShare, eventsAfter } from '../../state/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import { pageSize } from '../listing/index.ts'
-import type { CurrentTerm } from '../term.ts'
+import type { CurrentTerm, Term } from '../term.ts'
 import { eventMatcher, eventPage } from './event-page.ts'
 
 const DEFAULT_EVENTS = 100
@@ -39,15 +39,14 @@ export function eventHandlers(current: CurrentTerm): ServiceHandlers<typeof Even
 
     async *watchEvents(request, context) {
       requireReadAccess(context)
-      const { pipeline } = current(context)
+      const term = current(context)
+      const { pipeline } = term
       const matches = eventMatcher(request)
       const revision = pipeline.state.revision
       const earlier =
         request.afterSequence === undefined
           ? []
-          : kept(pipeline.state, int64.read(request.afterSequence, 'after_sequence')).filter(
-              matches,
-            )
+          : kept(term, int64.read(request.afterSequence, 'after_sequence'), matches)
       await pipeline.settled()
       for (const event of earlier) yield { event: shown(event) }
       for await (const { changes } of pipeline.feed.follow(revision, context.signal))
@@ -63,14 +62,24 @@ function shown(event: Event) {
   return eventCodec.write({ ...event, message: eventMessage(event.message) })
 }
 
-/** Every event after the sequence; OUT_OF_RANGE when some of them are pruned. */
-function kept(state: StateView, sequence: number): Event[] {
-  const oldest = state.events.get(state.events.sortedIds()[0] ?? '')?.sequence ?? 1
-  if (sequence + 1 < oldest)
-    throw new KeelsonError(
-      'OUT_OF_RANGE',
-      `some events after sequence ${sequence} have expired; the oldest available is ${oldest}`,
-      { reason: 'compacted' },
-    )
-  return eventsAfter(state, sequence)
+/** The matching events after the sequence; OUT_OF_RANGE if some of them may have expired. */
+function kept(
+  { pipeline, whole = pipeline.state }: Term,
+  sequence: number,
+  matches: (event: Event) => boolean,
+): Event[] {
+  const later = eventsAfter(pipeline.state, sequence).filter(matches)
+  if (sequence + eventsAfter(whole, sequence).length >= whole.lastEventSequence) return later
+
+  // A share expires oldest first, so one that still has an earlier event has lost no later one.
+  const intact = new Set<string>()
+  for (const event of whole.events.values()) {
+    if (event.sequence <= sequence + 1) intact.add(eventShare(event))
+  }
+  if (intact.size > 0 && later.every((event) => intact.has(eventShare(event)))) return later
+
+  throw new KeelsonError('OUT_OF_RANGE', `some events after sequence ${sequence} have expired`, {
+    reason: 'compacted',
+    details: ['list the events again, and watch from there'],
+  })
 }

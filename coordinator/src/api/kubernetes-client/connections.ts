@@ -3,6 +3,7 @@
  * coordinator cannot dial a layer. Requests and responses are encoded API messages.
  */
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
+import { topLevelTenant } from '@keelson/shared/model'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 
 /** A request to the layer. */
@@ -53,10 +54,11 @@ export interface LayerConnections {
 
 /** A person waits for the answer, and callers of the API give up after 30 s. */
 const PATIENCE_MS = 20_000
-/** More than so many questions at once are not those of people. */
+/** Pending requests of each top-level tenant, and of the administrators. */
 const MOST_WAITING = 256
 
 interface Waiting {
+  readonly owner: string
   readonly from: LayerStream
   readonly timer: Timer
   readonly resolve: (response: Uint8Array) => void
@@ -100,10 +102,12 @@ export function createLayerConnections(clock: Clock): LayerConnections {
     async ask(question) {
       const call = calls.at(-1)
       if (!call) throw nobodyThere()
-      if (waiting.size >= MOST_WAITING)
+      const owner = topLevelTenant(question.tenant)
+      const pending = [...waiting.values()].filter((one) => one.owner === owner).length
+      if (pending >= MOST_WAITING)
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
-          `the Kubernetes layer already has ${waiting.size} pending requests; try again later`,
+          `the Kubernetes layer already has ${pending} pending requests; try again later`,
         )
       const id = ++asked
       const { promise, reject, resolve } = Promise.withResolvers<Uint8Array>()
@@ -112,7 +116,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
           unknown(`the Kubernetes layer has not answered within ${PATIENCE_MS / 1_000} s`),
         ),
       )
-      waiting.set(id, { from: call, reject, resolve, timer })
+      waiting.set(id, { from: call, owner, reject, resolve, timer })
       if (!call.offer({ ...question, id })) {
         end(id)
         throw new KeelsonError(

@@ -12,7 +12,7 @@ const INTERVAL_MS = 2_000
 export async function* withComputedChanges<T extends WatchedRecord>(
   steps: AsyncIterator<WatchStep<T>, void>,
   { clock, pipeline }: Pick<Term, 'clock' | 'pipeline'>,
-  { kind, matches, table }: WatchOptions<T>,
+  { kind, matches, table, takeTurn }: WatchOptions<T>,
   present: (record: T) => unknown,
 ): AsyncGenerator<WatchStep<T>, void, undefined> {
   /** By UID. A resumed watch starts without any, and so sends each record once. */
@@ -23,6 +23,7 @@ export async function* withComputedChanges<T extends WatchedRecord>(
   async function* changedRecords(): AsyncGenerator<WatchStep<T>> {
     // Only nodes have fields that come from sessions instead of the state.
     if (position === 0 || (comparedRevision === pipeline.state.revision && kind !== 'node')) return
+    await takeTurn?.()
     comparedRevision = pipeline.state.revision
     await pipeline.settled()
     for (const item of [...table.values()]) {

@@ -188,3 +188,22 @@ describe('paging through a table that changes', () => {
     )
   })
 })
+
+it.each(['id', 'field'])('bounds pages of large records in bytes, in order of %s', (by) => {
+  const sizesMib = [1.5, 1.5, 1.5, 0, 5, 0]
+  const table = tableOf(
+    ...sizesMib.map((mib, index) => item(`v${index}`, { text: 'x'.repeat(mib * 2 ** 20) })),
+  )
+  const field = { path: 'meta.uid', isStored: true, read: ({ meta }: Item): string => meta.uid }
+  const query = by === 'field' ? { order: { field, isDescending: false } } : {}
+
+  const pages: string[] = []
+  let pageToken = ''
+  do {
+    const page = paginateTable(table, request({ pageToken }), query)
+    pages.push(page.items.map(({ meta }) => meta.name).join())
+    pageToken = page.nextPageToken
+  } while (pageToken !== '')
+
+  expect(pages).toEqual(['v0,v1', 'v2,v3', 'v4', 'v5'])
+})

@@ -2,6 +2,7 @@
 import type { Value } from '@keelson/shared/codec'
 import type { ListRequest } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
+import { MESSAGE_LIMIT_BYTES } from '@keelson/shared/grpc'
 import { localName, type ObjectMeta, parseSelector, qualifiedName } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../../state/index.ts'
 import { type CachedRows, getCachedRows, type RecordField } from './column-cache.ts'
@@ -96,7 +97,7 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
 type Part = Pick<ListRequest, 'countTotal' | 'pageToken' | 'skip'> & { readonly limit: number }
 
 /** Goes on where the page before ended, and looks no further than it has to. */
-function plainPage<T>(
+function plainPage<T extends object>(
   { count, fits, idAt, isAfter, itemAt }: Source<T>,
   { countTotal, limit, pageToken, skip }: Part,
 ): Page<T> {
@@ -106,13 +107,34 @@ function plainPage<T>(
     while (row < count && !isAfter(idAt(row), last)) row++
   }
   const items: T[] = []
+  const hasSpaceFor = createPageBudget()
   for (let left = skip; row < count && items.length < limit; row++) {
     if (!fits(row)) continue
     if (left > 0) left--
-    else items.push(itemAt(row))
+    else if (hasSpaceFor(itemAt(row))) items.push(itemAt(row))
+    else break
   }
   const page = { items, nextPageToken: row < count ? encodeToken(idAt(row - 1)) : '' }
   return countTotal ? { ...page, totalSize: fittingRows({ count, fits }).length } : page
+}
+
+const recordSizes = new WeakMap<object, number>()
+
+/**
+ * Admits records until a page is as large as a message, and always the first. Users control their
+ * size, so a count alone would let one request encode hundreds of megabytes.
+ */
+function createPageBudget(): (record: object) => boolean {
+  let usedBytes = 0
+
+  return (record) => {
+    if (usedBytes > MESSAGE_LIMIT_BYTES) return false
+
+    const bytes = recordSizes.get(record) ?? Buffer.byteLength(JSON.stringify(record))
+    recordSizes.set(record, bytes)
+    usedBytes += bytes
+    return usedBytes === bytes || usedBytes <= MESSAGE_LIMIT_BYTES
+  }
 }
 
 function fittingRows({ count, fits }: Pick<Source<never>, 'count' | 'fits'>): number[] {
@@ -124,7 +146,7 @@ function fittingRows({ count, fits }: Pick<Source<never>, 'count' | 'fits'>): nu
 /** What a page in order of a field ended with. */
 type End = readonly [by: string, key: SortKey | null, id: string]
 
-function orderedPage<T>(
+function orderedPage<T extends object>(
   source: Source<T>,
   { field, isDescending }: SortOrder<T>,
   { countTotal, limit, pageToken, skip }: Part,
@@ -146,9 +168,12 @@ function orderedPage<T>(
         isBefore(key, end, isDescending) || (key === end && !isAfter(idAt(rows[index]!), id)),
     ).length
   }
-  const part = partialSort(keys, { skip: begin, limit, isDescending })
+  const hasSpaceFor = createPageBudget()
+  const part = partialSort(keys, { skip: begin, limit, isDescending }).filter((index) =>
+    hasSpaceFor(itemAt(rows[index]!)),
+  )
   const end = part.at(-1)
-  const hasMore = end !== undefined && begin + limit < rows.length
+  const hasMore = end !== undefined && begin + part.length < rows.length
   return {
     items: part.map((index) => itemAt(rows[index]!)),
     nextPageToken: hasMore

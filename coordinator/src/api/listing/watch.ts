@@ -28,6 +28,8 @@ export interface WatchOptions<T> {
   readonly resourceVersion: number
   readonly matches: (item: T) => boolean
   readonly signal: AbortSignal
+  /** Awaited before periodic work. */
+  readonly takeTurn?: (() => Promise<void>) | undefined
 }
 
 /** Streams records of a kind: what exists (if asked for), a bookmark, then every change. */

@@ -13,7 +13,8 @@ import {
   type StateView,
 } from '../../state/index.ts'
 import type { Change, Commit, Feed } from '../../store/commit/index.ts'
-import type { CurrentTerm, Term } from '../term.ts'
+import type { CurrentTerm, ScheduledContext, Term } from '../term.ts'
+import { followAsTenant } from './tenant-feed.ts'
 
 /** Says whose a record is; undefined for the operator's. */
 type Owners = {
@@ -134,29 +135,30 @@ function seenChanges(state: StateView, tenant: string): (commit: Commit) => Comm
 }
 
 /** The stream of changes with those that a tenant sees. */
-function partOfFeed(feed: Feed, state: StateView, tenant: string): Feed {
+function partOfFeed({ pipeline }: Term, tenant: string, { takeTurn }: ScheduledContext): Feed {
+  const { feed, state } = pipeline
   return {
     subscribe(subscriber) {
       const seen = seenChanges(state, tenant)
       return feed.subscribe((commit) => subscriber(seen(commit)))
     },
-    async *follow(revision, signal) {
-      const seen = seenChanges(state, tenant)
-      for await (const commit of feed.follow(revision, signal)) yield seen(commit)
+    follow(revision, signal) {
+      const reader = { tenant, takeTurn, filter: seenChanges(state, tenant) }
+      return followAsTenant(pipeline, reader, revision, signal)
     },
   }
 }
 
-function partOfTerm(term: Term, tenant: string): Term {
+function partOfTerm(term: Term, tenant: string, context: ScheduledContext): Term {
   const { pipeline } = term
-  const { feed, state } = pipeline
+  const { state } = pipeline
   return {
     ...term,
     whole: state,
     pipeline: {
       ...pipeline,
       state: createTenantView(state, tenant),
-      feed: partOfFeed(feed, state, tenant),
+      feed: partOfFeed(term, tenant, context),
     },
   }
 }
@@ -166,6 +168,6 @@ export function withTenantView(current: CurrentTerm): CurrentTerm {
   return (context) => {
     const term = current(context)
     const tenant = context && tenantOf(context)
-    return tenant === undefined ? term : partOfTerm(term, tenant)
+    return context && tenant !== undefined ? partOfTerm(term, tenant, context) : term
   }
 }

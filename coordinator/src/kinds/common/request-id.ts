@@ -2,8 +2,16 @@
  * Detects retried rollbacks and reinstalls by storing the client's request ID as a label of the
  * operation. They create nothing whose name would identify a retry.
  */
-import { type Operation, type Snapshot, subjectName } from '@keelson/shared/model'
-import type { Draft, StateView } from '../../state/index.ts'
+
+import { KeelsonError } from '@keelson/shared/errors'
+import { type ObjectMeta, type Operation, type Snapshot, subjectName } from '@keelson/shared/model'
+import {
+  createTally,
+  type Draft,
+  isAllowanceUsed,
+  type StateView,
+  type TenantAllowance,
+} from '../../state/index.ts'
 import type { Labels } from './command.ts'
 import { refuseInvalid } from './refuse.ts'
 
@@ -12,6 +20,36 @@ const SNAPSHOT_LABEL = 'keelson.io/snapshot-uid'
 /** The UID of the object that an operation works on. */
 export const SUBJECT_LABEL = 'keelson.io/subject-uid'
 const REQUEST_ID = /^[a-z\d]([\w.-]{0,61}[a-z\d])?$/i
+
+/** How long request IDs and idempotency keys are remembered, however many others arrive. */
+export const RETRY_PERIOD_MS = 86_400_000
+const REQUEST_IDS: TenantAllowance = { limit: 10_000, reserved: 20 }
+
+const countRequestIds = createTally(({ meta }: Operation) =>
+  REQUEST_LABEL in meta.labels ? (meta.tenant ?? '') : '',
+)
+
+/** Whether the operation has to stay, because a retry of its request would otherwise act again. */
+export function mayBeRetried({ finishedAt, meta }: Operation, now: number): boolean {
+  return REQUEST_LABEL in meta.labels && now <= (finishedAt ?? now) + RETRY_PERIOD_MS
+}
+
+/** Refuses a new ID or key, because forgetting an older one could make its retry act twice. */
+export function refuseTooManyIds(tenant: string, noun: string, { limit }: TenantAllowance): never {
+  throw new KeelsonError(
+    'RESOURCE_EXHAUSTED',
+    `tenant "${tenant}" has reached the limit of ${limit} ${noun}s in 24 hours`,
+    {
+      reason: 'over-quota',
+      details: [`nothing was changed; try again when older ones have expired, or send no ${noun}`],
+    },
+  )
+}
+
+function metaOf(state: StateView, subject: string): ObjectMeta | undefined {
+  const table = subject.startsWith('vm/') ? state.virtualMachines : state.volumes
+  return table.get(subjectName({ subject }))?.meta
+}
 
 type AnySnapshot = Pick<Snapshot, 'meta'>
 
@@ -22,9 +60,8 @@ export function operationOfRequest(
   requestId: string,
 ): Operation | undefined {
   if (requestId === '') return undefined
-  const table = subject.startsWith('vm/') ? state.virtualMachines : state.volumes
   // Older operations belong to an earlier object of the same name.
-  const { createdAt: since = 0, uid = '' } = table.get(subjectName({ subject }))?.meta ?? {}
+  const { createdAt: since = 0, uid = '' } = metaOf(state, subject) ?? {}
   const matches = [...state.operations.values()].filter(
     (one) => one.subject === subject && one.meta.labels[REQUEST_LABEL] === requestId,
   )
@@ -74,6 +111,11 @@ export function labelRequest(
   if (!REQUEST_ID.test(requestId))
     refuseInvalid('request_id: use up to 63 letters and digits, with "-", "_" or "." between them')
   const operation = draft.get('operation', name)!
+  const tenant = metaOf(draft.state, operation.subject)?.tenant ?? ''
+  if (isAllowanceUsed(countRequestIds(draft.state.operations), tenant, REQUEST_IDS)) {
+    refuseTooManyIds(tenant, 'request ID', REQUEST_IDS)
+  }
+
   const labels = { [REQUEST_LABEL]: requestId, ...parameters }
   draft.put('operation', name, { ...operation, meta: { ...operation.meta, labels } })
 }

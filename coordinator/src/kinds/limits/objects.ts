@@ -1,7 +1,7 @@
 /** Limits on the size of a spec, and on the number of objects that have no quota. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { formatSize, type ObjectMeta, tenantAncestry } from '@keelson/shared/model'
+import { formatSize, type ObjectMeta, topLevelTenant } from '@keelson/shared/model'
 import {
   createTally,
   type ReadonlyTable,
@@ -31,8 +31,7 @@ interface Counter {
 }
 
 function counter(plural: string, field: 'name' | 'tenant'): Counter {
-  const ownerOf = ({ meta }: Stored) =>
-    tenantAncestry(meta[field] ?? '').at(-2) ?? meta[field] ?? ''
+  const ownerOf = ({ meta }: Stored) => topLevelTenant(meta[field] ?? '')
   return { plural, ownerOf, count: createTally(ownerOf) }
 }
 

@@ -56,7 +56,7 @@ export interface RunOptions {
   readonly cliContext: string
   /** How long audit entries are kept; 0 disables the audit log. */
   readonly auditDays: number
-  /** Requests per second for each tenant; 0 for no limit. */
+  /** Requests per second for each top-level tenant; 0 for no limit. */
   readonly tenantRateLimit: number
   /** Unauthenticated requests per second for each client address; 0 for no limit. */
   readonly anonymousRateLimit: number
@@ -102,7 +102,7 @@ Flags of run:
   --console-cert FILE  TLS certificate for browsers, with --console-key FILE; selected by SNI, so
                       nodes and the CLI must use other names
   --audit-days N      keep audit entries for up to N days; 0 disables the audit log (default 90)
-  --tenant-rate-limit N  requests per second for each tenant; 0 for no limit (default 200)
+  --tenant-rate-limit N  requests per second for each top-level tenant; 0 for no limit (default 200)
   --anonymous-rate-limit N  unauthenticated requests per second for each client address; 0 for no limit (default 50)
   --log-level LEVEL   trace, debug, info, warn, error (default info)
   --log-pretty        log readable lines instead of JSON

@@ -2,7 +2,6 @@
  * Executes commands on a private copy of the cluster state, for dry runs. Nothing is stored or sent
  * to nodes.
  */
-import { setImmediate } from 'node:timers/promises'
 import { copyState, reclaimableShortage } from '../../kinds/index.ts'
 import type { ClusterState, Write } from '../../state/index.ts'
 import { createPipeline, type Pipeline } from './pipeline.ts'
@@ -17,11 +16,14 @@ export interface ScratchPipeline extends Pipeline {
 const ASSUMED_POOL_BYTES = 2 ** 48
 const ASSUMED_IMAGE_BYTES = 2 ** 20
 
-/** Copies the state of `real`. New pools and images are ready at once. */
-export async function createScratchPipeline(real: Pipeline): Promise<ScratchPipeline> {
+/** Copies the state of `real`, pausing between steps. New pools and images are ready at once. */
+export async function createScratchPipeline(
+  real: Pipeline,
+  pause: () => Promise<void>,
+): Promise<ScratchPipeline> {
   const copying = copyState(real.state)
   let step = copying.next()
-  for (; !step.done; step = copying.next()) await setImmediate()
+  for (; !step.done; step = copying.next()) await pause()
   const state = step.value
   const pipeline = createPipeline({
     state,

@@ -30,6 +30,17 @@ it.each(['VirtualMachineFailover', 'BackupCreateFailed'])('lists 20 of many %s',
   })
 })
 
+it("lists an event that follows many of another tenant's", () => {
+  const events = eventsOf(50, 'BackupCreateFailed').map((event, index) => ({
+    ...event,
+    tenant: index < 49 ? `shop-c${index}` : 'bank',
+  }))
+
+  expect(planAfterInterval(events)).toMatchObject({
+    changes: { events: [...events.slice(0, 19), events[49]], omittedEvents: 30 },
+  })
+})
+
 it('ignores routine events, but moves the cursor before they expire', () => {
   expect(planAfterInterval(eventsOf(100, 'VolumeCreated')).action).toBe('wait')
   expect(planAfterInterval(eventsOf(5_000, 'VolumeCreated'))).toMatchObject({

@@ -1,5 +1,10 @@
 /** Decides what a target must be told, and when a burst of changes is over. Pure. */
-import type { Event, Finding, NotificationTargetSpec } from '@keelson/shared/model'
+import {
+  type Event,
+  type Finding,
+  type NotificationTargetSpec,
+  topLevelTenant,
+} from '@keelson/shared/model'
 import type { ClusterChanges, NotificationCursor } from '../../kinds/index.ts'
 
 /** Events that need attention, but may leave no problem in the cluster status. */
@@ -101,7 +106,7 @@ function changesOf(
     opened,
     resolved,
     ongoing: findings.filter((finding) => !opened.includes(finding)),
-    events: events.slice(0, MAX_EVENTS),
+    events: eventsToList(events),
     omittedEvents: Math.max(0, events.length - MAX_EVENTS),
   }
 }
@@ -111,4 +116,16 @@ function covers(old: Finding, { count, reason, subjects, urgency }: Finding): bo
   if (reason !== old.reason || count > old.count) return false
   if (urgency === 'Now' && old.urgency !== 'Now') return false
   return old.count > old.subjects.length || subjects.every((one) => old.subjects.includes(one))
+}
+
+/** Takes events from the cluster and each top-level tenant in turn, so that none hides the rest. */
+function eventsToList(events: readonly Event[]): Event[] {
+  const byOwner = Map.groupBy(events, ({ tenant = '' }) => topLevelTenant(tenant))
+
+  return [...byOwner.values()]
+    .flatMap((own) => own.map((event, turn) => ({ event, turn })))
+    .sort((a, b) => a.turn - b.turn)
+    .slice(0, MAX_EVENTS)
+    .map(({ event }) => event)
+    .sort((a, b) => a.sequence - b.sequence)
 }

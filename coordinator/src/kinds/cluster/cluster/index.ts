@@ -9,6 +9,7 @@ import {
   decideRetireCa,
   decideRotateCa,
 } from './ca-rotation.ts'
+import { decidePruneHistory } from './history.ts'
 import { decideRewriteRecords, decideSetRecordForms } from './schema-versions.ts'
 import {
   decideCreateJoinToken,
@@ -16,7 +17,6 @@ import {
   decideDeleteJoinToken,
   decideDeleteUserToken,
   decideInitializeCluster,
-  decidePruneHistory,
 } from './tokens.ts'
 
 declare module '../../common/command.ts' {

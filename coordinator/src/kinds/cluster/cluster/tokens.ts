@@ -1,13 +1,7 @@
-/** Initializes the cluster, creates and revokes tokens, and prunes history. */
+/** Initializes the cluster, and creates and revokes tokens. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { UserToken } from '@keelson/shared/model'
-import {
-  createDraft,
-  eventId,
-  isEndedOidcSession,
-  MAXIMUM_WRITES,
-  type StateView,
-} from '../../../state/index.ts'
+import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 
@@ -25,9 +19,6 @@ export function decideInitializeCluster(
   draft.event('Normal', 'ClusterCreated', 'cluster/info', `cluster ${clusterId}`)
   return draft.decision({ name: clusterId })
 }
-
-/** Expired join tokens are kept this long, so that a late node gets "expired", not "unknown". */
-const KEEP_DEAD_TOKENS_MS = 24 * 3600 * 1000
 
 /** Makes a join token; the secret itself never comes here, only its hash. */
 export function decideCreateJoinToken(
@@ -119,41 +110,4 @@ export function decideDeleteUserToken(
   for (const { id } of [token, ...sessionsOf(state, token.id)]) draft.remove('userToken', id)
   draft.event('Normal', 'UserTokenDeleted', `userToken/${command.id}`, `of ${token.user} revoked`)
   return draft.decision({ name: command.id })
-}
-
-/** Names of finished operations past the limit, those that ended first. */
-function surplusOperations(state: StateView, keep: number): string[] {
-  if (state.operations.size <= keep) return []
-  const finished = [...state.operations.values()]
-    .filter((operation) => operation.phase !== 'Running')
-    .sort((a, b) => (a.finishedAt ?? 0) - (b.finishedAt ?? 0))
-  // A rebalance goes with its operation, so each may be two writes.
-  const surplus = Math.min(Math.max(0, finished.length - keep), MAXIMUM_WRITES / 4)
-  return finished.slice(0, surplus).map((operation) => operation.meta.name)
-}
-
-/**
- * Removes the oldest events and operations past the limits and dead tokens, a transaction's worth.
- */
-export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHistory'>): Decision {
-  const draft = createDraft(state, command.stamp)
-  // The newest event always stays: it is what the numbers go on from after a restart.
-  const spare = Math.max(0, state.events.size - Math.max(1, command.keepEvents))
-  const oldest = state.events.sortedIds().slice(0, Math.min(spare, MAXIMUM_WRITES / 3))
-  for (const id of oldest) draft.remove('event', id)
-  for (const name of surplusOperations(state, command.keepOperations)) {
-    draft.remove('operation', name)
-    if (state.rebalances.has(name)) draft.remove('rebalance', name)
-  }
-  const dead = [...state.joinTokens.values()].filter(
-    (token) => token.expiresAt + KEEP_DEAD_TOKENS_MS < command.stamp.now,
-  )
-  for (const token of dead.slice(0, 10)) draft.remove('joinToken', token.id)
-  const ended = [...state.userTokens.values()].filter(
-    (token) =>
-      isEndedOidcSession(state, token, command.stamp.now) ||
-      (token.expiresAt ?? Infinity) + KEEP_DEAD_TOKENS_MS < command.stamp.now,
-  )
-  for (const token of ended.slice(0, 10)) draft.remove('userToken', token.id)
-  return draft.decision({ name: eventId(state.lastEventSequence) })
 }

@@ -1,0 +1,60 @@
+/** Prunes events, finished operations and expired tokens. */
+import type { Event, Operation } from '@keelson/shared/model'
+import {
+  createDraft,
+  createSurplusFinder,
+  eventId,
+  eventShare,
+  isEndedOidcSession,
+  MAXIMUM_WRITES,
+  type StateView,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { mayBeRetried } from '../../common/request-id.ts'
+
+/** Expired join tokens are kept this long, so that a late node gets "expired", not "unknown". */
+const KEEP_DEAD_TOKENS_MS = 24 * 3600 * 1000
+
+const surplusEvents = createSurplusFinder<Event>({
+  shareOf: eventShare,
+  orderOf: ({ sequence }) => sequence,
+})
+
+const surplusOperations = createSurplusFinder<Operation>({
+  shareOf: ({ kind, meta, phase }) => (phase === 'Running' ? undefined : meta.tenant || `/${kind}`),
+  orderOf: ({ finishedAt = 0 }) => finishedAt,
+})
+
+/** Removes as much as fits in one transaction. The limits apply to each top-level tenant. */
+export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHistory'>): Decision {
+  const draft = createDraft(state, command.stamp)
+
+  // The newest event always stays, because the sequence continues from it after a restart.
+  const events = surplusEvents(state, state.events, command.keepEvents).filter(
+    ({ sequence }) => sequence !== state.lastEventSequence,
+  )
+  for (const { sequence } of events.slice(0, MAXIMUM_WRITES / 3)) {
+    draft.remove('event', eventId(sequence))
+  }
+
+  const operations = surplusOperations(state, state.operations, command.keepOperations).filter(
+    (operation) => !mayBeRetried(operation, command.stamp.now),
+  )
+  // A rebalance goes with its operation, so each may be two writes.
+  for (const { meta } of operations.slice(0, MAXIMUM_WRITES / 4)) {
+    draft.remove('operation', meta.name)
+    if (state.rebalances.has(meta.name)) draft.remove('rebalance', meta.name)
+  }
+
+  const dead = [...state.joinTokens.values()].filter(
+    (token) => token.expiresAt + KEEP_DEAD_TOKENS_MS < command.stamp.now,
+  )
+  for (const token of dead.slice(0, 10)) draft.remove('joinToken', token.id)
+  const ended = [...state.userTokens.values()].filter(
+    (token) =>
+      isEndedOidcSession(state, token, command.stamp.now) ||
+      (token.expiresAt ?? Infinity) + KEEP_DEAD_TOKENS_MS < command.stamp.now,
+  )
+  for (const token of ended.slice(0, 10)) draft.remove('userToken', token.id)
+  return draft.decision({ name: eventId(state.lastEventSequence) })
+}
