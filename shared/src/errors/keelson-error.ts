@@ -48,6 +48,7 @@ export type Reason =
   | 'node-disconnected'
   | 'newer-records'
   | 'outcome-unknown'
+  | 'too-large'
   | 'uid-mismatch'
   | 'already-applied'
 

@@ -1,12 +1,14 @@
 /** Parses the field filters and sort order of a list request. */
+
 import { createFieldReader, type Value, type Writer } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import { fieldAt } from '@keelson/shared/fields'
+import { MAX_ITEMS } from '@keelson/shared/model'
 import type { RecordField } from './column-cache.ts'
 import { buildFieldCondition } from './where.ts'
 
 /** Most conditions in one request. */
-const MOST_CONDITIONS = 32
+const MOST_CONDITIONS = MAX_ITEMS.ListVolumesRequest.where
 
 /** Which items a list has, and in which order. */
 export interface ListQuery<T> {

@@ -218,12 +218,11 @@ describe('a batch', () => {
     expect(state.virtualMachines.size).toBe(0)
   })
 
-  it('is all dry or all real, and not too large', async () => {
+  it('is all dry or all real', async () => {
     const { service } = await start()
     const batch = (requests: CreateVirtualMachineRequest[]) =>
       service.batchCreateVirtualMachines({ requests }, ADMIN)
     await expect(batch([creation('a'), creation('b', { dryRun: true })])).rejects.toThrow('dry_run')
-    await expect(batch(Array(257).fill(creation('a')))).rejects.toThrow('at most 256')
   })
 })
 

@@ -47,9 +47,6 @@ import { checkOperatorUpdate } from './operator.ts'
 import { repairHandlers } from './repair.ts'
 import { rollbackAndCloneHandlers } from './snapshots.ts'
 
-/** Most creations in one batch. */
-const LARGEST_BATCH = 256
-
 /** VirtualMachineService. */
 export function virtualMachineHandlers(
   current: CurrentTerm,
@@ -233,11 +230,6 @@ function change(
 }
 
 function checkBatch(requests: readonly CreateVirtualMachineRequest[]): void {
-  if (requests.length > LARGEST_BATCH)
-    throw new KeelsonError(
-      'INVALID_ARGUMENT',
-      `${requests.length} VMs in one batch, at most ${LARGEST_BATCH} are possible`,
-    )
   if (new Set(requests.map(({ dryRun }) => dryRun)).size > 1)
     throw new KeelsonError(
       'INVALID_ARGUMENT',

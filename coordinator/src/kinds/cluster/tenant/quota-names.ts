@@ -22,7 +22,7 @@ export function checkQuotaNames(
   before: Amounts,
   after: Amounts,
 ): void {
-  const addsName = after.keys().some((key) => !before.has(key) && nameIn(key) !== undefined)
+  const addsName = [...after.keys()].some((key) => !before.has(key) && nameIn(key) !== undefined)
   if (!addsName || tenant === ROOT_TENANT) return
 
   const top = tenantAncestry(tenant).at(-2)!
@@ -33,9 +33,10 @@ export function checkQuotaNames(
     if (name === tenant) continue
     for (const key of state.tenancy.standing(name).quota.keys()) others.add(key)
   }
-  if (after.keys().every((key) => before.has(key) || others.has(key))) return
+  if ([...after.keys()].every((key) => before.has(key) || others.has(key))) return
 
-  const names = [...others.union(after)].flatMap((key) => nameIn(key) ?? [])
+  const keys = new Set([...others, ...after.keys()])
+  const names = [...keys].flatMap((key) => nameIn(key) ?? [])
   const length = names.reduce((sum, name) => sum + name.length, 0)
   if (names.length <= MAX_NAMES && length <= MAX_TOTAL_LENGTH) return
 
@@ -47,7 +48,8 @@ export function checkQuotaNames(
 /** The amounts that fit in a response. The longest names are left out first. */
 export function shownAmounts(amounts: Amounts): Amounts {
   const lengthOf = (key: string): number => (nameIn(key) === undefined ? 0 : key.length)
-  if (amounts.keys().reduce((sum, key) => sum + key.length, 0) <= MAX_SHOWN_LENGTH) return amounts
+  if ([...amounts.keys()].reduce((sum, key) => sum + key.length, 0) <= MAX_SHOWN_LENGTH)
+    return amounts
 
   const shown = new Map<string, number>()
   let length = 0

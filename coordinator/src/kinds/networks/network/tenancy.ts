@@ -12,6 +12,8 @@ export const tenancy: Tenancy = {
   fields: {
     ListNetworkPortsRequest: { network: 'own' },
     TracePacketsRequest: { from: 'see', to: 'see' },
+    VirtualMachineDemand: { networks: 'use' },
+    NetworkReservation: { network: 'use' },
     NetworkSpec: { domain: 'plain' },
     Subnet: { cidr: 'plain', gateway: 'plain', excludedRanges: 'plain' },
     DhcpOptions: { dnsServers: 'plain', searchDomains: 'plain', ntpServers: 'plain' },
