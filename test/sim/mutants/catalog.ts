@@ -27,6 +27,8 @@ export const GUARDS = {
   mayTakeOver: coordinator('storage/replica/handover', true),
   isTransferred: coordinator('storage/replica/transfer', true),
   isConfirmedOff: coordinator('storage/replica/unreachable-node', true),
+  hasVanished: coordinator('storage/replica/unreachable-node', false),
+  requireKnownWriters: coordinator('storage/volume/unrecorded-writers'),
   requireUnused: coordinator('storage/volume/exclusive-access', []),
   areWritesReplicated: coordinator('storage/volume/exclusive-access', true),
   requireDualPrimarySafe: coordinator('storage/volume/attach-checks'),

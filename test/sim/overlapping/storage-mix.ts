@@ -1,6 +1,6 @@
 /**
- * The mix that aims at the replica safety rule. It has no VMs. Faults strike right after DRBD changes
- * state, and the administrator retries each command until the first moment that it is allowed.
+ * The mix that aims at the replica safety rule. It has no VMs. Faults strike right after DRBD
+ * changes state, and the administrator retries an attach until the first moment that it is allowed.
  */
 import { createSnapshotCommand } from '@keelson/coordinator/kinds'
 import { sleep } from '@keelson/shared/runtime'

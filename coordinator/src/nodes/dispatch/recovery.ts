@@ -73,6 +73,9 @@ export async function recoverNode(
   try {
     const { missing, networkItems, segments, vms } = findOnNode(state, node, observed)
     await Promise.all([
+      ...observed.replicas.map((report) =>
+        submit(admission.plain('RecoverReplica', actor, { node, report })),
+      ),
       ...vms.map((found) => submit(admission.plain('RecoverVm', actor, { node, found }))),
       ...missing.map((name) => submit(admission.plain('MarkVmMissing', actor, { node, name }))),
       ...networkItems.map((item) =>

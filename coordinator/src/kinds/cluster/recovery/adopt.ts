@@ -5,6 +5,7 @@ import { assignableRanges, overlaps, parseIpAddress } from '../../networks/netwo
 import { newReplica } from '../../storage/replica/allocation.ts'
 import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
+import { withoutUnrecordedWriter } from '../../storage/volume/unrecorded-writers.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 import { endMigration } from '../../vms/vm/migration.ts'
 import { placeRunningVm, withPlacement } from '../../vms/vm/place.ts'
@@ -26,7 +27,8 @@ export function moveRecord(
   )
   if (!volumes.every((volume) => volume !== undefined)) return undefined
   for (const volume of volumes.filter(isReplicated)) {
-    putVolume(draft, withStatus(volume, { attachments: [{ node, attachedAt: stamp.now }] }))
+    const known = found.claim === 'Running' ? withoutUnrecordedWriter(volume) : volume
+    putVolume(draft, withStatus(known, { attachments: [{ node, attachedAt: stamp.now }] }))
     for (const replica of volume.status.replicas) draft.touchNode(replica.node)
   }
   const end = before.status.targetNode === node ? 'Succeeded' : 'Failed'

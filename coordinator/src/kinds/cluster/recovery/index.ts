@@ -4,6 +4,7 @@
  * is not started while it could be on a node that has not reported. The data that a node has is
  * protected from the deletions of the restored state.
  */
+import type { ObservedReplica } from '@keelson/shared/model'
 import type { AssignedResource } from '../../common/assignment.ts'
 import { defineKind } from '../../kind.ts'
 import type { FoundVm } from './found.ts'
@@ -11,6 +12,7 @@ import { decideBeginRecovery, decideEndNodeRecovery, decideRecoverNetworkItem } 
 import { decideUnprotectData } from './protected-data.ts'
 import { decideDeleteUnmanagedVm } from './unmanaged.ts'
 import { decideMarkVmMissing, decideRecoverVm, decideReleaseVm } from './vms.ts'
+import { decideRecoverReplica } from './volumes.ts'
 
 export { findOnNode } from './found.ts'
 export { markRestored } from './nodes.ts'
@@ -24,6 +26,7 @@ declare module '../../common/command.ts' {
       readonly name: string
     }
     readonly RecoverVm: { readonly node: string; readonly found: FoundVm }
+    readonly RecoverReplica: { readonly node: string; readonly report: ObservedReplica }
     readonly MarkVmMissing: { readonly node: string; readonly name: string }
     readonly RecoverNetworkItem: AssignedResource & { readonly node: string; readonly uid: string }
     readonly EndNodeRecovery: {
@@ -48,6 +51,7 @@ export const recovery = defineKind({
   decisions: {
     BeginRecovery: decideBeginRecovery,
     RecoverVm: decideRecoverVm,
+    RecoverReplica: decideRecoverReplica,
     MarkVmMissing: decideMarkVmMissing,
     RecoverNetworkItem: decideRecoverNetworkItem,
     EndNodeRecovery: decideEndNodeRecovery,

@@ -20,6 +20,7 @@ import {
 import { requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
 import { isWriterFenced, refuseUnreachableWriter, requireUnused } from './exclusive-access.ts'
+import { requireKnownWriters, withoutUnrecordedWriter } from './unrecorded-writers.ts'
 import { writerElsewhere } from './writers.ts'
 
 /** Attaches a volume to a node. */
@@ -58,9 +59,10 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const others = attachments.filter((one) => one.node !== node)
   const isShared = sharedMs > 0 && others.length > 0 && !overridesQuorum
   if (isShared) requireDualPrimarySafe(state, volume, others, node)
+  if (!isShared && !command.force) requireKnownWriters(state, volume, node)
   const silenced = isShared ? [] : requireUnused(state, volume, command)
   if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
-  const usable = withUsableReplica(draft, volume, command, silenced)
+  const usable = withUsableReplica(draft, withoutUnrecordedWriter(volume), command, silenced)
   const expiresAt = isShared ? { expiresAt: stamp.now + sharedMs } : {}
   const granted: Attachment = overridesQuorum
     ? { node, attachedAt: stamp.now, overridesQuorum }

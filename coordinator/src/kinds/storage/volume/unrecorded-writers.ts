@@ -1,0 +1,57 @@
+/**
+ * A restored cluster state does not know who has written since its backup. An attach therefore
+ * waits for the nodes that could have, or for an administrator's decision.
+ */
+import { setCondition, type Volume } from '@keelson/shared/model'
+import { needsQuorum, type StateView } from '../../../state/index.ts'
+import { refuseVolumeInUse } from '../../common/refuse.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { isConfirmedOff } from '../replica/unreachable-node.ts'
+import { withStatus } from '../replica/volume-record.ts'
+
+const UNRECORDED_WRITER = 'UnrecordedWriter'
+
+/** Marks a volume that a node without a recorded replica may have written, or may still write. */
+export function withUnrecordedWriter(volume: Volume, node: string, now: number): Volume {
+  const message = `${node} got a replica after the restored backup, and may have newer writes`
+  const condition = {
+    type: UNRECORDED_WRITER,
+    status: 'True',
+    reason: 'Restored',
+    message,
+  } as const
+
+  return withStatus(volume, { conditions: setCondition(volume.status.conditions, condition, now) })
+}
+
+/** The volume once its writer is known again. */
+export function withoutUnrecordedWriter(volume: Volume): Volume {
+  const conditions = volume.status.conditions.filter(({ type }) => type !== UNRECORDED_WRITER)
+  return withStatus(volume, { conditions })
+}
+
+/** Raises FAILED_PRECONDITION if a node may be writing without the record showing it. */
+export function requireKnownWriters(state: StateView, volume: Volume, node: string): void {
+  const found = volume.status.conditions.find(({ type }) => type === UNRECORDED_WRITER)
+  if (found) {
+    refuseVolumeInUse(
+      volume,
+      `may be in use: ${found.message}`,
+      `restore a later backup, or stop its use there and run: keelson volume attach ${volume.meta.name} --node ${node} --force`,
+    )
+  }
+
+  // With quorum, DRBD itself keeps a silent node from writing beside this one.
+  if (needsQuorum(state, volume)) return
+
+  for (const { node: other } of dataReplicas(volume)) {
+    if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other))
+      continue
+
+    refuseVolumeInUse(
+      volume,
+      `may be in use on ${other}, which has not reported since the restore`,
+      `if ${other} is powered off: keelson node confirm-off ${other}`,
+    )
+  }
+}
