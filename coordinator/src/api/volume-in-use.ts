@@ -6,7 +6,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { contentUidOf, isPersistentVolume, type Volume } from '@keelson/shared/model'
-import { requireFound } from '../kinds/index.ts'
+import { mayUseDisks, requireFound } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import type { Term } from './term.ts'
 
@@ -66,7 +66,7 @@ export async function busyVolumes(term: Term, node: string): Promise<Record<stri
 
 /** Whether the volume may have users of which the coordinator has no record. */
 function isOpenedDirectly(state: StateView, { meta, status }: Volume): boolean {
-  const isPlaced = (name: string) => state.virtualMachines.get(name)?.status.node !== ''
+  const isUser = (name: string): boolean => mayUseDisks(state, state.virtualMachines.get(name)!)
   const isPlain = status.replicas.length === 1 && status.replicas[0]?.drbdNodeId === undefined
-  return isPlain && ![...state.nodeIndex.vmsOf(meta.name)].some(isPlaced)
+  return isPlain && ![...state.nodeIndex.vmsOf(meta.name)].some(isUser)
 }

@@ -2,7 +2,7 @@
 import type { VirtualMachineServiceService, VmSnapshotServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels } from '@keelson/shared/model'
-import { operationOfRequest, virtualMachines, vmSnapshots } from '../../kinds/index.ts'
+import { mayUseDisks, operationOfRequest, virtualMachines, vmSnapshots } from '../../kinds/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
@@ -70,11 +70,12 @@ export function rollbackAndCloneHandlers(
 /** An unreplicated disk that the guest is not using can be mounted, and no record shows that. */
 async function refuseOpenDisks(term: Term, name: string, snapshot: string): Promise<void> {
   const { state } = term.pipeline
-  const status = state.virtualMachines.get(name)?.status
-  if (!status || status.rollback) return
+  const vm = state.virtualMachines.get(name)
+  if (!vm || vm.status.rollback) return
+
   const disks = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
   const unreplicated = disks
-    .filter(({ volume }) => status.node === '' || !state.nodeIndex.vmsOf(volume).has(name))
+    .filter(({ volume }) => !mayUseDisks(state, vm) || !state.nodeIndex.vmsOf(volume).has(name))
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
     .filter((volume) => volume.status.replicas[0]?.drbdNodeId === undefined)
   await Promise.all(unreplicated.map((volume) => refuseInUse(term, volume)))

@@ -5,6 +5,7 @@ import type { VmRecord } from '../../state/index.ts'
 import {
   type ModelCluster,
   prepareCluster,
+  SCENARIOS,
   type ScenarioStep,
 } from '../../testing/operations/index.ts'
 import { vmRunState } from '../index.ts'
@@ -88,6 +89,25 @@ describe.each(HOLDS)('a VM that is held by a $kind', ({ begin, end, kind }) => {
     cluster.settle()
     expect(vmOf(cluster).status.phase).toBe('Running')
     expect(vmOf(cluster).status.conditions.map(({ type }) => type)).not.toContain('Held')
+  })
+
+  it('can be backed up from a pool that takes snapshots as full copies', async () => {
+    const cluster = await prepare(1, begin, ...SCENARIOS.BackupCreate[0].prepare!)
+    const { run, settle, state } = cluster
+    const pool = state.pools.get('a/p')!
+    const value = { ...pool, status: { ...pool.status, reflink: false } }
+    state.apply([{ kind: 'pool', id: 'a/p', value }], state.revision + 1)
+
+    const { name } = run('CreateBackup', '', {
+      name: 'final',
+      labels: {},
+      target: 't',
+      volume: '',
+      virtualMachine: 'web',
+      full: false,
+    })
+    settle()
+    expect(state.table('dataBackup').get(name)?.status.phase).toBe('Ready')
   })
 
   it('leaves a node that enters maintenance mode', async () => {

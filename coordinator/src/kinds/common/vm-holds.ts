@@ -88,6 +88,11 @@ export function isAtRest(state: StateView, vm: VmRecord): boolean {
   return isParked(state, vm) && isWithheld(state, vm) && !state.table('hostItem').has(assignment)
 }
 
+/** Whether a node has the VM, or is about to get it, so that its guest may have the disks open. */
+export function mayUseDisks(state: StateView, vm: VmRecord): boolean {
+  return vm.status.node !== '' && !isAtRest(state, vm)
+}
+
 /** Raises FAILED_PRECONDITION if a start would do nothing until an administrator acts. */
 export function requireStartable(state: StateView, vm: VmRecord, problem = 'cannot start'): void {
   const hold = findVmHold(state, { ...vm, spec: { ...vm.spec, runPolicy: 'Always' } })

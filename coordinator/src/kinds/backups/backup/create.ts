@@ -24,6 +24,7 @@ import {
   refuseConflictingSpec,
 } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
+import { mayUseDisks } from '../../common/vm-holds.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
 import {
   needsCoordination,
@@ -205,7 +206,7 @@ function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): rea
     )
   const labels = snapshotLabels(backup)
   const readerOf = (volume: Volume): Replica => chooseReplica(draft.state, volume, backup)
-  const suspendsWrites = written.length > 1 && vm.status.node !== ''
+  const suspendsWrites = written.length > 1 && mayUseDisks(draft.state, vm)
   const copying =
     suspendsWrites && written.map(readerOf).find((one) => copiesInFull(draft.state, one))
   if (copying) refuseFullCopies(vm, copying)

@@ -19,7 +19,7 @@ import {
   refuseStillDeleting,
 } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import { isAtRest } from '../../common/vm-holds.ts'
+import { isAtRest, mayUseDisks } from '../../common/vm-holds.ts'
 import { requirePoolCapacity } from '../../storage/replica/allocation.ts'
 import { requireAvailable } from '../../storage/replica/volume-record.ts'
 import {
@@ -93,7 +93,7 @@ export function snapshotVmDisks(
     }
   })
   const isCoordinated = needsCoordination(items)
-  checkPools(state, vm, items, isCoordinated && vm.status.node !== '' && !isAtRest(state, vm))
+  checkPools(state, vm, items, isCoordinated && mayUseDisks(state, vm))
   const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
   const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
   return {
