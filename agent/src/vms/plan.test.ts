@@ -194,6 +194,15 @@ it('stops a guest in time although it cannot be thawed', () => {
   }
 })
 
+it('shortens the grace period of a VM that is removed with a limit', () => {
+  const notes = { ...STARTED, asked: { firstAt: NOW - 15_000, lastAt: NOW } }
+
+  expect(plan(ON, notes, {}, { wanted: undefined }).step).toBeUndefined()
+  expect(plan(ON, notes, {}, { wanted: undefined, maxStopSeconds: 15 }).step?.type).toBe(
+    'SwitchOff',
+  )
+})
+
 it('has the lowest priority killed first, and every guest before the agent', () => {
   expect([...oomScoresByPriority([0, 1_000_000, -3, 0])].flat()).toEqual([
     1_000_000, 100, 0, 550, -3, 1_000,

@@ -14,6 +14,7 @@ import {
   subjectName,
   type Volume,
 } from '@keelson/shared/model'
+import { recordOfOperation } from '../operations/index.ts'
 import type { Draft, StateView, Write } from '../state/index.ts'
 import { hasReplicaAt } from './backups/backup/base.ts'
 import { keepsScheduledCopy } from './backups/backup/sweep.ts'
@@ -85,12 +86,19 @@ export function withDeletions(state: StateView, decision: Decision): Decision {
   const volumes: string[] = []
   const snapshots = writes.filter((write) => deletesSnapshot(state, write)).map(({ id }) => id)
 
+  // A snapshot can lose one copy to this request, and its other one to earlier work.
+  const pending = Map.groupBy(
+    removals.length > 0 ? pendingRemovals(after) : [],
+    ({ volume }) => volume,
+  )
+
   for (const [name, own] of Map.groupBy(removals, ({ volume }) => volume)) {
     const volume = state.volumes.get(name)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) continue
     if (volume.status.temporaryFor !== undefined || isImageCopy(name)) continue
 
-    const replicas = volume.status.replicas.filter((one) => own.every(({ keeps }) => keeps?.(one)))
+    const all = [...own, ...leavingReplicas(volume), ...(pending.get(name) ?? [])]
+    const replicas = volume.status.replicas.filter((one) => all.every(({ keeps }) => keeps?.(one)))
     if (own.some(({ keeps }) => !keeps)) volumes.push(name)
     snapshots.push(...sweptSnapshots(state, withStatus(volume, { replicas })))
   }
@@ -122,12 +130,8 @@ function sweptSnapshots(state: StateView, volume: Volume): string[] {
 
 function removalsBy(after: After, { id, kind, value }: Write): readonly Removal[] {
   if (kind === 'volume') {
-    if (!value || value.meta.deletionRequestedAt !== undefined) return [{ volume: id }]
-
-    // A rollback deletes the replicas only to recreate them in the same pools.
-    const { replicas, rollback } = value.status
-    const leaving = rollback ? [] : replicas.filter(({ phase }) => phase === 'Deleting')
-    return leaving.map(({ node }) => leaves(id, node))
+    const isDeleted = !value || value.meta.deletionRequestedAt !== undefined
+    return isDeleted ? [{ volume: id }] : leavingReplicas(value)
   }
 
   if (kind === 'virtualMachine' && value?.meta.deletionRequestedAt !== undefined) {
@@ -144,12 +148,32 @@ function removalsBy(after: After, { id, kind, value }: Write): readonly Removal[
     : []
 }
 
+/** What the operations of earlier requests have yet to remove. */
+function pendingRemovals({ get, state }: After): readonly Removal[] {
+  const before: After = { state, get: (kind, id) => state.table(kind).get(id) }
+
+  return state
+    .runningOperations()
+    .filter((one) => REMOVALS[one.kind] !== nothing && recordOfOperation(state, one))
+    .filter(({ meta }) => get('operation', meta.name)?.phase === 'Running')
+    .flatMap((one) => REMOVALS[one.kind](before, one))
+}
+
+function leavingReplicas({ meta, status: { replicas, rollback } }: Volume): readonly Removal[] {
+  // A rollback deletes the replicas only to recreate them in the same pools.
+  const leaving = rollback ? [] : replicas.filter(({ phase }) => phase === 'Deleting')
+  return leaving.map(({ node }) => leaves(meta.name, node))
+}
+
 function leaves(volume: string, node: string): Removal {
   return { volume, keeps: (replica) => replica.node !== node }
 }
 
 function byPlan({ get }: After, { meta }: Operation): readonly Removal[] {
-  return byMoves(get('rebalance', meta.name)?.plan.moves ?? [])
+  const { moves, plan } = get('rebalance', meta.name)!
+  return byMoves(
+    plan.moves.filter((_, index) => ['Waiting', 'Running'].includes(moves[index]!.phase)),
+  )
 }
 
 /** A plan does not take disks along with a running VM if that would cost a snapshot. */
@@ -167,7 +191,11 @@ function byReplicaMove({ get }: After, operation: Operation): readonly Removal[]
 
 function byStorageMigration({ get }: After, operation: Operation): readonly Removal[] {
   const volume = subjectName(operation)
-  const target = get('volume', get('volume', volume)!.status.migration!.temporaryVolume)!
+  const migration = get('volume', volume)?.status.migration
+  const target = migration && get('volume', migration.temporaryVolume)
+  // After the switch, the temporary volume has the old replicas.
+  if (!target || migration.stage === 'Cleaning') return []
+
   return [{ volume, keeps: (replica) => hasReplicaAt(target, replica) }]
 }
 
@@ -179,8 +207,8 @@ function byVmMigration({ get, state }: After, operation: Operation): readonly Re
 
 function byBootChange({ get, state }: After, operation: Operation): readonly Removal[] {
   const vm = get('virtualMachine', subjectName(operation))!
-  const { goal } = vm.bootChange!
-  if (goal.type === 'Rescue') return []
+  const goal = vm.bootChange?.goal
+  if (!goal || goal.type === 'Rescue') return []
   if (goal.type === 'Unrescue') return [{ volume: vm.status.rescue!.volume }]
 
   return whyOldVolumeIsKept(state, vm, goal) ? [] : [{ volume: goal.oldVolume.name }]

@@ -2,7 +2,7 @@
  * Finds what keeps a VM from running, whatever its owner has asked for. A held VM keeps its node
  * and its quota, so it can start when the hold ends. Anything that stops VMs adds a row here.
  */
-import { KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError, type Reason } from '@keelson/shared/errors'
 import { isDiskful, type Volume } from '@keelson/shared/model'
 import { findConflict } from '../../operations/index.ts'
 import {
@@ -27,7 +27,7 @@ interface HoldRule {
   /** The VM is removed from its node. The owners of the other holds keep it stopped themselves. */
   readonly withholds?: true
   /** The error reason for a start. Only an administrator ends such a hold, so none is queued. */
-  readonly startRefusal?: string
+  readonly startRefusal?: Reason
 }
 
 /** If several apply, the first is shown. */

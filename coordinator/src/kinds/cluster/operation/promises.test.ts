@@ -4,9 +4,11 @@ import { expect, it } from 'vitest'
 import type { StateView } from '../../../state/index.ts'
 import {
   loadCluster,
+  type ModelCluster,
   prepareCluster,
   runSteps,
   SCENARIOS,
+  type Scenario,
 } from '../../../testing/operations/index.ts'
 import { volumesToSweep } from '../../backups/backup/sweep.ts'
 import { decide, vmRunState } from '../../index.ts'
@@ -25,20 +27,25 @@ function storedData({ snapshots, volumes }: StateView): string[] {
     .map(({ meta }) => meta.name)
 }
 
+async function withScheduledSnapshot(scenario: Omit<Scenario, 'start'>): Promise<ModelCluster> {
+  const prepared = await prepareCluster(scenario)
+  await prepared.script('snapshot create hourly --volume v')
+  prepared.settle()
+  prepared.run('UpdateLabels', 'hourly', {
+    kind: 'snapshot',
+    name: 'hourly',
+    setLabels: { [EXPENDABLE_LABEL]: 'true' },
+    removeLabels: [],
+    expectedResourceVersion: 0,
+  })
+
+  return prepared
+}
+
 it.each(CASES)(
   '$title deletes what its dry run names, and no VM loses its node',
   async ({ scenario }) => {
-    const prepared = await prepareCluster(scenario)
-    await prepared.script('snapshot create hourly --volume v')
-    prepared.settle()
-    prepared.run('UpdateLabels', 'hourly', {
-      kind: 'snapshot',
-      name: 'hourly',
-      setLabels: { [EXPENDABLE_LABEL]: 'true' },
-      removeLabels: [],
-      expectedResourceVersion: 0,
-    })
-
+    const prepared = await withScheduledSnapshot(scenario)
     const running = [...prepared.state.virtualMachines.values()].map(({ meta }) => meta.name)
     const announced = new Set<string>()
     const cluster = loadCluster(prepared.save(), (state, command) => {
@@ -71,3 +78,12 @@ it.each(CASES)(
     expect(deleted.sort()).toEqual([...announced].sort())
   },
 )
+
+it('names a snapshot whose other copy an earlier drain is about to delete', async () => {
+  const { run } = await withScheduledSnapshot({})
+
+  expect(run('DrainNode', 'a', { node: 'a', concurrency: 0 }).deletions).toBeUndefined()
+  expect(run('DrainNode', 'b', { node: 'b', concurrency: 0 }).deletions?.snapshots).toEqual([
+    'hourly',
+  ])
+})
