@@ -42,6 +42,7 @@ export type Reason =
   | 'deleting'
   | 'protected'
   | 'suspended'
+  | 'shut-down'
   | 'compacted'
   | 'port-taken'
   | 'locked'
