@@ -1,6 +1,6 @@
 /** What must work again: first while one node stays broken, and then with every fault repaired. */
 
-import type { StateView } from '@keelson/coordinator/state'
+import { membershipOf, type StateView } from '@keelson/coordinator/state'
 import { contentUidOf, isDiskful, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import {
   dataReplicas,
@@ -19,18 +19,47 @@ export function checkMajority(run: Run, broken: string, { mayAwaitProof = false 
   if (!state) return ['no coordinator serves']
 
   return idleVms(run).flatMap((vm) => {
-    const { conditions, disks } = vm.status
+    const { conditions } = vm.status
     if (conditions.some(({ status, type }) => type === 'Ready' && status === 'True')) {
       return `false status: ${vm.meta.name} is Ready but does not write`
     }
 
-    const canRun = disks.every(({ volume }) =>
-      hasQuorumWithout(run, state.volumes.get(volume), broken),
-    )
-    return canRun && !(mayAwaitProof && awaitsEvidence(state, vm, broken))
+    return canRun(run, vm, broken) && !(mayAwaitProof && awaitsEvidence(state, vm, broken))
       ? `no failover: with only ${broken} broken, ${describeVm(vm)}`
       : []
   })
+}
+
+/**
+ * A node that may run with quorum turned off cannot be outvoted. If only such VMs are still down,
+ * and they ask for it, the administrator fences the node. They must then run like any other.
+ */
+export async function fenceIfRequired(run: Run, broken: string): Promise<void> {
+  const state = run.world.state()
+  if (!state) return
+
+  function mayLackQuorum(volume: Volume): boolean {
+    const writer = volume.status.writers?.find(({ node }) => node === broken)
+    return [membershipOf(state!, volume), ...(writer?.memberships ?? [])].some(
+      (one) => !one.hasQuorum,
+    )
+  }
+  const needsFencing = ({ status }: VirtualMachine): boolean =>
+    status.conditions.some(({ message }) => message.includes(`confirm-off ${broken}`)) &&
+    status.disks.some(({ volume }) => mayLackQuorum(state.volumes.get(volume)!))
+
+  const down = idleVms(run).filter(
+    (vm) => canRun(run, vm, broken) && !awaitsEvidence(state, vm, broken),
+  )
+  if (down.length === 0 || !down.every(needsFencing)) return
+
+  run.faults.powerOff(broken)
+  await run.admin.send('ConfirmNodeOff', { node: broken, why: 'powered off by hand' })
+}
+
+function canRun(run: Run, { status }: VirtualMachine, broken: string): boolean {
+  const { volumes } = run.world.state()!
+  return status.disks.every(({ volume }) => hasQuorumWithout(run, volumes.get(volume), broken))
 }
 
 /**

@@ -11,7 +11,7 @@ import {
   startRestoredVms,
 } from './cleanup.ts'
 import { FAULTS } from './faults.ts'
-import { checkMajority, checkRepaired, checkRestored } from './liveness.ts'
+import { checkMajority, checkRepaired, checkRestored, fenceIfRequired } from './liveness.ts'
 import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
 import { anyNode, drawSubset, type Mix, pause, pick, type Run, repeat } from './run.ts'
 
@@ -96,7 +96,7 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
 
   // A restored cluster starts no VM until every node has reported.
   if (run.wasRestored) await clock.run(FAILOVER_MS)
-  else await expectEventually(run, async () => checkMajority(run, broken, { mayAwaitProof: true }))
+  else await expectFailover(run, broken, { mayAwaitProof: true })
   if (problems.size > 0) return
   const awaitedProof =
     !run.wasRestored && !run.isSafetyOnly && checkMajority(run, broken).length > 0
@@ -117,7 +117,18 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
   // Only overlapping faults excuse a wait for proof, so the same fault alone must not cause one.
   breakNode(broken)
   world.note(`${broken} breaks again`)
-  await expectEventually(run, async () => checkMajority(run, broken))
+  await expectFailover(run, broken, { mayAwaitProof: false })
+}
+
+function expectFailover(
+  run: Run,
+  broken: string,
+  options: { mayAwaitProof: boolean },
+): Promise<void> {
+  return expectEventually(run, async () => {
+    await fenceIfRequired(run, broken)
+    return checkMajority(run, broken, options)
+  })
 }
 
 async function createWorkloads(run: Run): Promise<void> {

@@ -15,7 +15,7 @@ const ALONE = Number.POSITIVE_INFINITY
 const WITHOUT_DRBD_9 = ['env', '--unset=LAB_DRBD9_KO']
 
 const LONG_RUNS: readonly Step[] = [
-  longRun('simulation', 'make sim SEEDS=1000'),
+  { ...longRun('simulation', 'make sim SEEDS=3000 FROM=10001 JOBS=0'), load: ALONE },
   {
     ...longRun('operation-matrix', 'env OPERATION_MATRIX=full vitest run'),
     tests: ['coordinator/src/kinds/cluster/operation/node-loss.test.ts'],

@@ -1,10 +1,11 @@
-/** Explains why a starting VM does not get its volumes. Its node only knows that it is waiting. */
+/** Explains why a starting VM is held back. Its node only knows that it is waiting. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Condition, VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { decideAttachVolume, isReplicated } from '../../storage/volume/attach.ts'
 import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
 import { LIBVIRT } from './libvirt.ts'
+import { offlineHolderOf } from './quorum-failover.ts'
 
 type Found = Omit<Condition, 'lastTransitionAt'>
 
@@ -26,8 +27,8 @@ export function unattachedVolumes(state: StateView, { status }: VirtualMachine):
   })
 }
 
-/** Puts the refusal into a Ready condition that only says Starting. Others are unchanged. */
-export function withAttachRefusal(
+/** Puts the cause into a Ready condition that only says Starting. Others are unchanged. */
+export function withStartObstacle(
   state: StateView,
   vm: VirtualMachine,
   condition: Found,
@@ -46,7 +47,11 @@ export function withAttachRefusal(
     const message = whyRefused(state, volume, node, now)
     if (message !== undefined) return { ...condition, reason: REASON, message }
   }
-  return condition
+
+  const holder = offlineHolderOf(state, vm)
+  if (holder === undefined) return condition
+  const message = `${holder} is offline and may still run the VM; if it is off: keelson node confirm-off ${holder}`
+  return { ...condition, message }
 }
 
 /** Asks the decision itself, so that no kind of refusal can be left out. */

@@ -24,7 +24,7 @@ import {
 import type { StateView, VmRecord } from '../../../state/index.ts'
 import type { CommandOf, VmPlan } from '../../common/command.ts'
 import { seedFitsOnNode } from '../cloud-init/index.ts'
-import { withAttachRefusal } from './attach-refusal.ts'
+import { withStartObstacle } from './attach-refusal.ts'
 import { ENGINE_CONDITION_TYPES, engineConditions } from './engine-conditions.ts'
 import { whyQemuTooOld } from './layout.ts'
 import { needsPlacement, vmPhase } from './phase.ts'
@@ -201,7 +201,7 @@ export function withDerivedStatus(
 ): VirtualMachine {
   const phase = vmPhase(state, vm)
   const engine = engineConditions(state, vm, phase).map((one) =>
-    withAttachRefusal(state, vm, one, now),
+    withStartObstacle(state, vm, one, now),
   )
   const held = heldCondition(state, vm)
   const found = [placedCondition(vm), compliantCondition(state, vm), ...engine.concat(held ?? [])]

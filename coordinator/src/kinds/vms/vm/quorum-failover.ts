@@ -48,15 +48,24 @@ export function asOnOutvotedHolder(
   state: StateView,
   vm: VirtualMachine,
 ): VirtualMachine | undefined {
-  const { meta, status } = vm
+  const node = offlineHolderOf(state, vm)
+  if (node === undefined) return undefined
+
+  const held = { ...vm, status: { ...vm.status, node } }
+  return whyNoQuorumFailover(state, held) ? undefined : held
+}
+
+/** The offline node that has yet to release a starting VM, if there is one. */
+export function offlineHolderOf(
+  state: StateView,
+  { meta, status }: VirtualMachine,
+): string | undefined {
   const itemOn = (node: string): AssignmentRecord | undefined =>
     state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name: meta.name }))
 
   const node = status.phase === 'Starting' ? itemOn(status.node)?.heldBy : undefined
-  if (node === undefined || isOnline(state, node) || !itemOn(node)?.isLeaving) return undefined
-
-  const held = { ...vm, status: { ...status, node } }
-  return itemOn(node)?.isOutvoted || whyNoQuorumFailover(state, held) ? undefined : held
+  const item = node === undefined || isOnline(state, node) ? undefined : itemOn(node)
+  return item?.isLeaving && !item.isOutvoted ? node : undefined
 }
 
 /** The survivors can have quorum, and still be unable to prove that they have every write. */
