@@ -2,6 +2,8 @@
  * Apps by the coordinator's own API: what users ask it comes to a real API server by the Kubernetes
  * layer, and what that says comes back.
  */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { until } from '../programs/index.ts'
 import { type Client, clientOf } from './app-client.ts'
@@ -141,6 +143,94 @@ it('deletes, after it was asked whether that can be', async () => {
   await until('it to go', async () => {
     const { apps = [] } = await admin('ListApps', {})
     return apps.length === 0 ? true : undefined
+  })
+})
+
+const cli = (line: string) => driver.keelson.keelson(...line.split(' '))
+
+it("issues a new tenant's kubeconfig, which works only in its namespace and until revoked", async () => {
+  const { directory, kubectl, server } = driver.kubernetes
+  await cli('tenant create fresh --memory 1GiB')
+  const issued = await cli(`tenant kubeconfig fresh --api-server ${server}`)
+  expect(issued.code, issued.stderr).toBe(0)
+
+  const file = join(directory, 'fresh.conf')
+  await writeFile(file, issued.stdout)
+  const asTenant = (...args: string[]) => kubectl('--kubeconfig', file, ...args)
+  expect(await asTenant('get', 'resourcequota')).toContain('tenant-quota')
+  expect(await asTenant('auth', 'can-i', 'create', 'postgreses')).toBe('yes\n')
+  await expect(asTenant('get', 'postgreses', '-n', 'tenant-bank')).rejects.toThrow('Forbidden')
+
+  const { events } = await admin('ListEvents', { subject: 'tenant/fresh' })
+  expect(events).toContainEqual(expect.objectContaining({ reason: 'KubeconfigIssued' }))
+
+  await kubectl('delete', 'serviceaccount', 'tenant-fresh', '-n', 'tenant-fresh')
+  await until('the token to be refused', () =>
+    asTenant('get', 'resourcequota').then(
+      () => undefined,
+      ({ message }) => /logged in/.test(message) || undefined,
+    ),
+  )
+})
+
+it('refuses a kubeconfig with the cause, and issues none in a dry run', async () => {
+  const request = { tenant: 'bank', apiServer: driver.kubernetes.server }
+  const issue = (fields: object) => admin('CreateKubeconfig', { ...request, ...fields })
+  expect(await issue({ dryRun: true })).toEqual({})
+  await expect(issue({ tenant: 'nobody' })).rejects.toThrow('does not exist')
+  await expect(issue({ validForSeconds: 60 })).rejects.toThrow('at least 10 minutes')
+  await expect(issue({ apiServer: 'http://127.0.0.1' })).rejects.toThrow('is not a URL such as')
+  await expect(issue({ apiServer: '' })).rejects.toThrow('advertises no address')
+
+  const own = await clientOf(driver.keelson, 'bea', 'admin', 'bank')
+  await expect(own('CreateKubeconfig', request)).rejects.toMatchObject({
+    code: 'PERMISSION_DENIED',
+  })
+})
+
+it('creates an app from the CLI, waits for it, shows its credentials, changes and deletes it', async () => {
+  // Apps request this, and kwok's nodes have none.
+  const patch = JSON.stringify({ status: { allocatable: { 'ephemeral-storage': '1Ti' } } })
+  await driver.kubernetes.kubectl(
+    'patch',
+    'node',
+    driver.keelson.node,
+    '--subresource=status',
+    '-p',
+    patch,
+  )
+
+  const app = 'tenant-bank/NATS/bus'
+  const file = join(driver.kubernetes.directory, 'bus.yaml')
+  await writeFile(file, '\ufeffreplicas: 1\r\njetstream: { enabled: false }\r\n')
+  const created = await cli(`app create ${app} -f ${file} --set users.ann={} -o json --timeout 3m`)
+  expect(created.code, created.stdout + created.stderr).toBe(0)
+  expect(created.json().app.status.phase).toBe('APP_PHASE_READY')
+
+  const { stdout } = await cli(`app credentials ${app}`)
+  expect(stdout).toContain('.tenant-bank.svc:4222')
+  expect(stdout).toMatch(/ann:? +\w{20}/)
+
+  expect(await cli(`app update ${app} --set users.ann=null --set users.bob={}`)).toMatchObject({
+    code: 0,
+  })
+  const { secrets } = (await cli(`app credentials ${app} -o json`)).json()
+  expect(Object.values(secrets)).toEqual([{ bob: expect.stringMatching(/^\w{20}$/) }])
+
+  expect((await cli(`app delete ${app} --dry-run`)).stdout).toContain('would be deleted')
+  expect(await cli(`app wait ${app}`)).toMatchObject({ code: 0 })
+  expect(await cli(`app delete ${app}`)).toMatchObject({ code: 0 })
+  expect((await cli(`app show ${app}`)).stderr).toContain('there is no NATS')
+})
+
+it('names what blocks an app when the wait ends', async () => {
+  const app = 'tenant-bank/Postgres/db'
+  expect(await cli(`app create ${app} --no-wait`)).toMatchObject({ code: 0 })
+
+  await until('the cause', async () => {
+    const { code, stderr } = await cli(`app wait ${app} --timeout 2s`)
+    expect(code).not.toBe(0)
+    return /is not ready after.*install its operator/s.test(stderr) || undefined
   })
 })
 

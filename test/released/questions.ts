@@ -89,6 +89,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   ApplyApp: { kind: 'Postgres', namespace: 'tenant-shop', name: 'db', spec: '{}', dryRun },
   DeleteApp: { kind: 'Postgres', namespace: 'tenant-shop', name: 'db', dryRun },
   GetAppSecret: { kind: 'Postgres', namespace: 'tenant-shop', name: 'db', secret: 'db' },
+  CreateKubeconfig: { tenant: 'shop', dryRun },
   ListBundleComponents: {},
 
   ExplainVolume: { name: 'pair', full: true },

@@ -19,6 +19,7 @@ export {
   placeVolume,
   type VmToPlace,
 } from './place.ts'
+export * from './pod-memory.ts'
 export * from './policy/index.ts'
 export {
   brokenRules,

@@ -19,6 +19,10 @@ rules:
   - apiGroups: [""]
     resources: [limitranges, serviceaccounts]
     verbs: [create, patch]
+  # For `keelson tenant kubeconfig`.
+  - apiGroups: [""]
+    resources: [serviceaccounts/token]
+    verbs: [create]
   # Security groups become policies, which find pods by labels; whose a pod is, its owners tell.
   - apiGroups: [sdn.cozystack.io]
     resources: [securitygroups, securitygroups/status]

@@ -18,6 +18,7 @@ import {
 import { tenantOf } from '../cluster/index.ts'
 import { appKind, type ControllerContext, isForTenants } from '../kinds/index.ts'
 import { readFluxComponents } from './components.ts'
+import { issueKubeconfig } from './kubeconfig.ts'
 import { type AppResource, presentAppDetails, presentAppSummary, type Service } from './present.ts'
 import type { AppRequestHandlers } from './stream.ts'
 
@@ -188,6 +189,11 @@ export function createAppRequestHandlers(
       if (!found) throw new KeelsonError('NOT_FOUND', `Secret "${secret}" has not been created yet`)
       const entries = Object.entries(found.data ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))
       return { entries: entries.map(([key, value]) => ({ key, value: textIn(value) })) }
+    },
+    async createKubeconfig(request, tenant) {
+      if (tenant !== '')
+        throw new KeelsonError('PERMISSION_DENIED', 'a kubeconfig requires a cluster-wide token')
+      return issueKubeconfig(api, request)
     },
     async listBundleComponents(_, tenant) {
       if (tenant !== '')

@@ -357,6 +357,11 @@ export const getAppSecret: Method<{ readonly kind?: string; readonly namespace?:
   answer: () => GetAppSecretResponseShape,
 }
 
+export const createKubeconfig: Method<{ readonly tenant?: string; readonly validForSeconds?: number; readonly apiServer?: string; readonly dryRun?: boolean }, CreateKubeconfigResponse> = {
+  path: '/keelson.v1.AppService/CreateKubeconfig',
+  answer: () => CreateKubeconfigResponseShape,
+}
+
 export const listBundleComponents: Method<object, ListBundleComponentsResponse> = {
   path: '/keelson.v1.AppService/ListBundleComponents',
   answer: () => ListBundleComponentsResponseShape,
@@ -1458,6 +1463,7 @@ export interface ReportEvictionResponse {
 }
 
 export interface ReportPodUseResponse {
+  readonly podMemoryLimitBytes?: number
 }
 
 export interface RestoreNodeResponse {
@@ -1727,6 +1733,11 @@ export interface DeleteAppResponse {
 
 export interface GetAppSecretResponse {
   readonly entries: readonly model.AppSecretEntry[]
+}
+
+export interface CreateKubeconfigResponse {
+  readonly kubeconfig: string
+  readonly expiresAt?: number
 }
 
 export interface ListBundleComponentsResponse {
@@ -3599,6 +3610,7 @@ const ReportEvictionResponseShape: Shape = {
 }
 
 const ReportPodUseResponseShape: Shape = {
+  podMemoryLimitBytes: { maybe: 0 },
 }
 
 const RestoreNodeResponseShape: Shape = {
@@ -4223,6 +4235,11 @@ const GetAppSecretResponseShape: Shape = {
 const AppSecretEntryShape: Shape = {
   key: '',
   value: '',
+}
+
+const CreateKubeconfigResponseShape: Shape = {
+  kubeconfig: '',
+  expiresAt: { maybe: TIME },
 }
 
 const ListBundleComponentsResponseShape: Shape = {

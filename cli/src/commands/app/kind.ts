@@ -12,7 +12,7 @@ export function qualifiedAppName({ meta }: App): string {
 }
 
 /** The app's progress, followed by its warnings. */
-function messageOf({ status }: App): string {
+export function messageOf({ status }: App): string {
   const shown = status?.conditions.filter(({ type }) => type === 'Ready' || type === 'Warning')
   return (shown ?? []).flatMap(({ message }) => message || []).join('; ')
 }

@@ -4,10 +4,10 @@
 import { AppServiceService, GetAppResponse, ListAppsResponse } from '@keelson/shared/api'
 import { requestFor } from '@keelson/shared/contract'
 import { listPages } from '../../client/index.ts'
-import { usageError } from '../../errors/index.ts'
 import { detailView, listJson, listView } from '../../resource/index.ts'
-import { argument, defineVerb, listingFlags, text, toggle } from '../../verb/index.ts'
+import { defineVerb, listingFlags, text, toggle } from '../../verb/index.ts'
 import { appKind } from './kind.ts'
+import { appArgument, parseAppReference } from './reference.ts'
 
 const { match, selector, where } = listingFlags
 
@@ -56,17 +56,13 @@ export const list = defineVerb({
 export const show = defineVerb({
   name: 'show',
   summary: "show an app's status and endpoints",
-  args: { app: argument('namespace, kind and name, such as tenant-shop/Postgres/db') },
+  args: { app: appArgument },
   flags: { spec: toggle("include the app's spec, which may contain passwords") },
   examples: ['app show tenant-shop/Postgres/db', 'app show tenant-shop/Postgres/db --spec'],
   async run({ args, flags, session }) {
-    const [namespace = '', kind = '', name = '', ...rest] = args.app.split('/')
-    if (name === '' || rest.length > 0)
-      throw usageError(
-        `invalid app "${args.app}": expected namespace/kind/name, such as tenant-shop/Postgres/db`,
-      )
+    const reference = parseAppReference(args.app)
     const client = await session.client()
-    const asked = { kind, namespace, name, withSpec: flags.spec }
+    const asked = { ...reference, withSpec: flags.spec }
     const response = await client.call(AppServiceService.getApp, asked)
     if (response.app)
       await session.print(detailView(appKind, response.app, GetAppResponse.toJSON(response)))

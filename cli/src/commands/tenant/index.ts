@@ -5,6 +5,7 @@ import { text, toggle } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { withCascade } from './delete.ts'
 import { tenantKind } from './kind.ts'
+import { kubeconfig } from './kubeconfig.ts'
 import { quota } from './quota.ts'
 import { resume, suspend } from './suspend.ts'
 import { usage } from './usage.ts'
@@ -32,6 +33,7 @@ export const tenant = defineNoun('manage tenants, quotas and usage', definition,
   create,
   quota,
   usage,
+  kubeconfig,
   suspend,
   resume,
   withCascade(deleteVerb(definition)),

@@ -8,7 +8,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/grpc'
 import type { App } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import type { CommandOf } from '../../kinds/index.ts'
+import { type CommandOf, requireFound } from '../../kinds/index.ts'
 import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { paginateTable, parseListQuery } from '../listing/index.ts'
 import { authorizeMutation } from '../mutation.ts'
@@ -42,6 +42,27 @@ export function appHandlers(current: CurrentTerm, clock: Clock): Service {
       const listed = { message: 'App', codec: appCodec, seen: same, isDerived: () => false }
       const { items, ...page } = paginateTable(apps, request, parseListQuery<App>(listed, request))
       return { ...page, apps: items.map(appCodec.write) }
+    },
+    async createKubeconfig(request, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      const { dryRun, tenant } = request
+      requireFound(term.pipeline.state.table('tenant').get(tenant), 'tenant', tenant)
+
+      const response = await forwardToLayer(
+        term,
+        AppServiceService.createKubeconfig,
+        request,
+        context,
+      )
+      if (dryRun) return response
+
+      // The token is returned only after its issue has been recorded.
+      await submit('RecordAppDeed', {
+        subject: `tenant/${tenant}`,
+        reason: 'KubeconfigIssued',
+        message: `A kubeconfig was issued, valid until ${response.expiresAt?.toISOString()}`,
+      })
+      return response
     },
     ...toldHandlers(current, list.forget),
   }

@@ -5,11 +5,13 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
   adoptedProfiles,
   controlPlaneBlockers,
+  isRunByAgent,
   nodes,
   type ProfileLibrary,
   whyNotReboot,
   whyNotRebootInMaintenance,
 } from '../../kinds/index.ts'
+import { podMemoryLimitBytes } from '../../placement/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import { readControlPlane } from '../control-plane.ts'
 import { authorizeMutation } from '../mutation.ts'
@@ -83,12 +85,16 @@ export function nodeHandlers(
     },
 
     async reportPodUse({ name, podUse }, context) {
-      const { submit } = authorizeMutation(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       await submit('ReportPodUse', {
         node: name,
         podUse: podUse && podUseCodec.read(podUse, 'pod_use'),
       })
-      return {}
+
+      const { state } = term.pipeline
+      const limit = podMemoryLimitBytes(state, name, (vm) => isRunByAgent(state, vm))
+      await term.pipeline.settled()
+      return { podMemoryLimitBytes: limit === undefined ? undefined : BigInt(limit) }
     },
 
     async restoreNode({ dryRun, leaveVms, name }, context) {

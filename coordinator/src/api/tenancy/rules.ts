@@ -73,6 +73,8 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   ApplyApp: held(guardAppWrite),
   DeleteApp: held(guardExistingApp),
   GetAppSecret: held(guardExistingApp),
+  // A kubeconfig has more rights than a tenant's token, and would outlive its revocation.
+  CreateKubeconfig: 'closed',
   ListBundleComponents: 'closed',
   AnswerQuestions: 'closed',
 

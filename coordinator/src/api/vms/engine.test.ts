@@ -1,3 +1,5 @@
+import { NodeHypervisor } from '@keelson/shared/api'
+import { nodeHypervisorCodec } from '@keelson/shared/codec'
 import { beforeEach, expect, it } from 'vitest'
 import { staleAssignments } from '../../kinds/index.ts'
 import { RECORD_SCHEMAS } from '../../state/index.ts'
@@ -39,6 +41,40 @@ it.each([
   expect(await cluster.ask('SetVmEngine', { setting })).toMatchObject({ status: { engine } })
   await createVm('web')
   expect(goesToAgent('web')).toBe(engine === 'libvirt')
+})
+
+it('a cluster with libvirt keeps it when KubeVirt appears, until the setting changes', async () => {
+  const { admission, pipeline } = cluster.term
+  const plain = replicatingHello('n0', 0)
+  const hypervisor = nodeHypervisorCodec.read(
+    NodeHypervisor.fromPartial({ accelerator: 'kvm' }),
+    '',
+  )
+  const hello = {
+    ...plain,
+    capabilities: [...plain.capabilities, 'machine'],
+    hypervisor,
+    simulated: false,
+  }
+  await pipeline.submit(admission.plain('RecordHello', 'node/n0', { hello, address: '' }))
+
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  await createVm('web', { spec: { ...SPEC, cloudInit: {} } })
+  expect(goesToAgent('web')).toBe(true)
+
+  await cluster.ask('SetVmEngine', { setting: 'auto' })
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  expect(await cluster.ask('GetVmEngine', {})).toMatchObject({ status: { engine: 'KubeVirt' } })
+})
+
+it('only VMs of libvirt limit the memory of pods', async () => {
+  const report = () => cluster.ask('ReportPodUse', { name: 'n0' })
+  const kubernetes = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'pod', uid: 'u' }
+  await createVm('pod', { kubernetes })
+  expect(await report()).toEqual({})
+
+  await createVm('web')
+  expect(await report()).toHaveProperty('podMemoryLimitBytes')
 })
 
 it('a dry run, an unknown setting and a repeated report write nothing', async () => {

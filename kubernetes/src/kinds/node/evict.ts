@@ -43,7 +43,7 @@ export interface Attachment extends KubeObject {
 /** Whether a pod must leave a draining node; pods that belong to the node itself stay. */
 export function needsEviction({ metadata, status }: RunningPod): boolean {
   const isOfHost =
-    (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'DaemonSet') ||
+    (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'DaemonSet' || kind === 'Node') ||
     metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined
   return !isOfHost && !['Failed', 'Succeeded'].includes(status?.phase ?? '')
 }

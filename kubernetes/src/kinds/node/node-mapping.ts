@@ -76,3 +76,8 @@ export function watchNodeMapping({ cluster, objects }: ControllerContext): NodeM
     listed: drivers.listed,
   }
 }
+
+/** The key of the pod that stands for the libvirt VMs of a Kubernetes node. */
+export function placeholderKey(node: string): string {
+  return `keelson-csi/vm-memory-${node}`
+}

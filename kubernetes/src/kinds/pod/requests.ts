@@ -76,7 +76,7 @@ function requested(
 }
 
 /** Reporting granularity: every change in a node's capacity is work for the coordinator. */
-const STEPS = { cpuMillis: 100, memoryBytes: 64 * 2 ** 20 }
+export const STEPS: PodRequests = { cpuMillis: 100, memoryBytes: 64 * 2 ** 20 }
 
 /** All of them together, in whole steps; undefined for no pods. */
 export function sumPodRequests(uses: Iterable<PodRequests>): PodRequests | undefined {

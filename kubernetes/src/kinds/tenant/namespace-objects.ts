@@ -38,8 +38,9 @@ export function tenantNamespaceObjects(
   const all: readonly TenantOwnedObject[] = [
     ...networkPolicies(seat),
     { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
-    { kind: ACCOUNTS, object: { metadata: { name: namespace, namespace } } },
+    // The binding comes first, so that the account's first token already has its rights.
     binding(seat),
+    { kind: ACCOUNTS, object: { metadata: { name: namespace, namespace } } },
     ...ACCESS_LEVELS.map((level) => binding(seat, level)),
     ...modulesOf(seat),
   ]

@@ -9,7 +9,12 @@ declare module '../../common/command.ts' {
     readonly RecordAppDeed: {
       /** "app/tenant-shop/Postgres/db". */
       readonly subject: string
-      readonly reason: 'AppChanged' | 'AppDeleted' | 'AppOrdered' | 'AppSecretRead'
+      readonly reason:
+        | 'AppChanged'
+        | 'AppDeleted'
+        | 'AppOrdered'
+        | 'AppSecretRead'
+        | 'KubeconfigIssued'
       readonly message: string
     }
   }

@@ -26,8 +26,20 @@ export function decideReportKubeVirt(
 ): Decision {
   const next = { ...state.cluster.get('info')!, kubevirtInstalled: installed }
   const draft = createDraft(state, stamp)
-  change(draft, next, `KubeVirt is ${installed ? 'installed' : 'not installed'}`)
+
+  // Installing KubeVirt must not change what `vm create` does where libvirt has served it so far.
+  const before = vmEngineStatus(state)
+  const keepsLibvirt = installed && before.engine === LIBVIRT && hasLibvirtNode(state)
+
+  const cause = `KubeVirt is ${installed ? 'installed' : 'not installed'}`
+  change(draft, keepsLibvirt ? { ...next, vmEngine: 'libvirt' } : next, cause)
   return draft.decision({ name: '' })
+}
+
+function hasLibvirtNode({ nodes }: StateView): boolean {
+  return [...nodes.values()].some(
+    ({ status }) => status.hypervisor?.accelerator && !status.simulated,
+  )
 }
 
 function change(draft: Draft, next: ClusterInfo, cause: string): void {

@@ -407,6 +407,26 @@ export interface ListBundleComponentsResponse {
   components: BundleComponent[];
 }
 
+/** Whose kubeconfig to issue. */
+export interface CreateKubeconfigRequest {
+  /** Name of the tenant. */
+  tenant: string;
+  /** Lifetime in seconds, at least 600; 0 means one day. */
+  validForSeconds: number;
+  /** HTTPS URL at which the tenant reaches the API server; empty for an address that it advertises. */
+  apiServer: string;
+  /** Validate the request without issuing a token. */
+  dryRun: boolean;
+}
+
+/** A kubeconfig. */
+export interface CreateKubeconfigResponse {
+  /** The file's text, which contains a token; shown only here. Empty for a dry run. */
+  kubeconfig: string;
+  /** Expiry time, which the API server may set earlier than requested; absent for a dry run. */
+  expiresAt?: Date | undefined;
+}
+
 function createBaseApp(): App {
   return { meta: undefined, spec: "", status: undefined };
 }
@@ -2616,6 +2636,224 @@ export const ListBundleComponentsResponse: MessageFns<ListBundleComponentsRespon
   },
 };
 
+function createBaseCreateKubeconfigRequest(): CreateKubeconfigRequest {
+  return { tenant: "", validForSeconds: 0, apiServer: "", dryRun: false };
+}
+
+export const CreateKubeconfigRequest: MessageFns<CreateKubeconfigRequest> = {
+  encode(message: CreateKubeconfigRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.validForSeconds !== 0) {
+      writer.uint32(16).uint32(message.validForSeconds);
+    }
+    if (message.apiServer !== "") {
+      writer.uint32(26).string(message.apiServer);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateKubeconfigRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateKubeconfigRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.validForSeconds = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.apiServer = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CreateKubeconfigRequest {
+    return {
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      validForSeconds: isSet(object.validForSeconds)
+        ? globalThis.Number(object.validForSeconds)
+        : isSet(object.valid_for_seconds)
+        ? globalThis.Number(object.valid_for_seconds)
+        : 0,
+      apiServer: isSet(object.apiServer)
+        ? globalThis.String(object.apiServer)
+        : isSet(object.api_server)
+        ? globalThis.String(object.api_server)
+        : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: CreateKubeconfigRequest): unknown {
+    const obj: any = {};
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
+    if (message.validForSeconds !== 0) {
+      obj.validForSeconds = Math.round(message.validForSeconds);
+    }
+    if (message.apiServer !== "") {
+      obj.apiServer = message.apiServer;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CreateKubeconfigRequest>, I>>(base?: I): CreateKubeconfigRequest {
+    return CreateKubeconfigRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CreateKubeconfigRequest>, I>>(object: I): CreateKubeconfigRequest {
+    const message = createBaseCreateKubeconfigRequest();
+    message.tenant = object.tenant ?? "";
+    message.validForSeconds = object.validForSeconds ?? 0;
+    message.apiServer = object.apiServer ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseCreateKubeconfigResponse(): CreateKubeconfigResponse {
+  return { kubeconfig: "", expiresAt: undefined };
+}
+
+export const CreateKubeconfigResponse: MessageFns<CreateKubeconfigResponse> = {
+  encode(message: CreateKubeconfigResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kubeconfig !== "") {
+      writer.uint32(10).string(message.kubeconfig);
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateKubeconfigResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateKubeconfigResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kubeconfig = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CreateKubeconfigResponse {
+    return {
+      kubeconfig: isSet(object.kubeconfig) ? globalThis.String(object.kubeconfig) : "",
+      expiresAt: isSet(object.expiresAt)
+        ? fromJsonTimestamp(object.expiresAt)
+        : isSet(object.expires_at)
+        ? fromJsonTimestamp(object.expires_at)
+        : undefined,
+    };
+  },
+
+  toJSON(message: CreateKubeconfigResponse): unknown {
+    const obj: any = {};
+    if (message.kubeconfig !== "") {
+      obj.kubeconfig = message.kubeconfig;
+    }
+    if (message.expiresAt !== undefined) {
+      obj.expiresAt = message.expiresAt.toISOString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CreateKubeconfigResponse>, I>>(base?: I): CreateKubeconfigResponse {
+    return CreateKubeconfigResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CreateKubeconfigResponse>, I>>(object: I): CreateKubeconfigResponse {
+    const message = createBaseCreateKubeconfigResponse();
+    message.kubeconfig = object.kubeconfig ?? "";
+    message.expiresAt = object.expiresAt ?? undefined;
+    return message;
+  },
+};
+
 /**
  * Managed apps and bundles. A tenant token has access to the namespaces of the tenant and its
  * descendants.
@@ -2697,6 +2935,21 @@ export const AppServiceService = {
       Buffer.from(GetAppSecretResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetAppSecretResponse => GetAppSecretResponse.decode(value),
   },
+  /**
+   * Issues a kubeconfig for a tenant's service account. Only for cluster-wide admins. NOT_FOUND for
+   * an unknown tenant, FAILED_PRECONDITION if it has no namespace or the API server no known address.
+   */
+  createKubeconfig: {
+    path: "/keelson.v1.AppService/CreateKubeconfig" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CreateKubeconfigRequest): Buffer =>
+      Buffer.from(CreateKubeconfigRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CreateKubeconfigRequest => CreateKubeconfigRequest.decode(value),
+    responseSerialize: (value: CreateKubeconfigResponse): Buffer =>
+      Buffer.from(CreateKubeconfigResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CreateKubeconfigResponse => CreateKubeconfigResponse.decode(value),
+  },
   /** Lists the components of bundles; those that fail come first. */
   listBundleComponents: {
     path: "/keelson.v1.AppService/ListBundleComponents" as const,
@@ -2729,6 +2982,11 @@ export interface AppServiceServer extends UntypedServiceImplementation {
   deleteApp: handleUnaryCall<DeleteAppRequest, DeleteAppResponse>;
   /** Returns the contents of an app's Secret and records the access as an event. */
   getAppSecret: handleUnaryCall<GetAppSecretRequest, GetAppSecretResponse>;
+  /**
+   * Issues a kubeconfig for a tenant's service account. Only for cluster-wide admins. NOT_FOUND for
+   * an unknown tenant, FAILED_PRECONDITION if it has no namespace or the API server no known address.
+   */
+  createKubeconfig: handleUnaryCall<CreateKubeconfigRequest, CreateKubeconfigResponse>;
   /** Lists the components of bundles; those that fail come first. */
   listBundleComponents: handleUnaryCall<ListBundleComponentsRequest, ListBundleComponentsResponse>;
 }
@@ -2848,6 +3106,25 @@ export interface AppServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetAppSecretResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Issues a kubeconfig for a tenant's service account. Only for cluster-wide admins. NOT_FOUND for
+   * an unknown tenant, FAILED_PRECONDITION if it has no namespace or the API server no known address.
+   */
+  createKubeconfig(
+    request: CreateKubeconfigRequest,
+    callback: (error: ServiceError | null, response: CreateKubeconfigResponse) => void,
+  ): ClientUnaryCall;
+  createKubeconfig(
+    request: CreateKubeconfigRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CreateKubeconfigResponse) => void,
+  ): ClientUnaryCall;
+  createKubeconfig(
+    request: CreateKubeconfigRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CreateKubeconfigResponse) => void,
   ): ClientUnaryCall;
   /** Lists the components of bundles; those that fail come first. */
   listBundleComponents(

@@ -557,8 +557,13 @@ export interface ReportPodUseRequest {
   podUse?: PodUse | undefined;
 }
 
-/** No fields. */
+/** The share of the node that is left for pods. */
 export interface ReportPodUseResponse {
+  /**
+   * Memory that all pods together may request, beside the node's libvirt VMs and their failover
+   * reserve; absent if the node has neither.
+   */
+  podMemoryLimitBytes?: bigint | undefined;
 }
 
 /** The drain plan. */
@@ -3878,11 +3883,17 @@ export const ReportPodUseRequest: MessageFns<ReportPodUseRequest> = {
 };
 
 function createBaseReportPodUseResponse(): ReportPodUseResponse {
-  return {};
+  return { podMemoryLimitBytes: undefined };
 }
 
 export const ReportPodUseResponse: MessageFns<ReportPodUseResponse> = {
-  encode(_: ReportPodUseResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ReportPodUseResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.podMemoryLimitBytes !== undefined) {
+      if (BigInt.asUintN(64, message.podMemoryLimitBytes) !== message.podMemoryLimitBytes) {
+        throw new globalThis.Error("value provided for field message.podMemoryLimitBytes of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.podMemoryLimitBytes);
+    }
     return writer;
   },
 
@@ -3899,6 +3910,14 @@ export const ReportPodUseResponse: MessageFns<ReportPodUseResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.podMemoryLimitBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3911,20 +3930,32 @@ export const ReportPodUseResponse: MessageFns<ReportPodUseResponse> = {
     }
   },
 
-  fromJSON(_: any): ReportPodUseResponse {
-    return {};
+  fromJSON(object: any): ReportPodUseResponse {
+    return {
+      podMemoryLimitBytes: isSet(object.podMemoryLimitBytes)
+        ? BigInt(object.podMemoryLimitBytes)
+        : isSet(object.pod_memory_limit_bytes)
+        ? BigInt(object.pod_memory_limit_bytes)
+        : undefined,
+    };
   },
 
-  toJSON(_: ReportPodUseResponse): unknown {
+  toJSON(message: ReportPodUseResponse): unknown {
     const obj: any = {};
+    if (message.podMemoryLimitBytes !== undefined) {
+      obj.podMemoryLimitBytes = message.podMemoryLimitBytes.toString();
+    }
     return obj;
   },
 
   create<I extends Exact<DeepPartial<ReportPodUseResponse>, I>>(base?: I): ReportPodUseResponse {
     return ReportPodUseResponse.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<ReportPodUseResponse>, I>>(_: I): ReportPodUseResponse {
+  fromPartial<I extends Exact<DeepPartial<ReportPodUseResponse>, I>>(object: I): ReportPodUseResponse {
     const message = createBaseReportPodUseResponse();
+    message.podMemoryLimitBytes = (object.podMemoryLimitBytes !== undefined && object.podMemoryLimitBytes !== null)
+      ? BigInt(object.podMemoryLimitBytes)
+      : undefined;
     return message;
   },
 };

@@ -1,0 +1,44 @@
+/** Computes how much of a node's memory the Kubernetes scheduler may give to pods. */
+import type { VirtualMachine } from '@keelson/shared/model'
+import type { StateView } from '../state/index.ts'
+import { MEMORY } from './fleet/index.ts'
+import { fleetView, migrationName, vmCapacity } from './view/index.ts'
+
+/**
+ * The node's memory less that of the VMs without a pod, their incoming migrations and their
+ * failover reserve. Undefined if none of these takes any.
+ */
+export function podMemoryLimitBytes(
+  state: StateView,
+  name: string,
+  hasNoPod: (vm: VirtualMachine) => boolean,
+): number | undefined {
+  const node = state.nodes.get(name)
+  const vms = [...state.nodeIndex.vmsOn(name)].filter((id) =>
+    hasNoPod(state.virtualMachines.get(id)!),
+  )
+  if (!node || vms.length === 0) return undefined
+
+  const { facts, fleet } = fleetView(state)
+  const row = fleet.nodeRow(name)
+  const placements = vms
+    .flatMap((id) => [id, migrationName(id)])
+    .flatMap((id) => fleet.vms.get(id) ?? [])
+
+  let usedBytes = 0
+  const failoverBytes = new Map<number, number>()
+  for (const placed of placements) {
+    const bytes = placed.amounts.find(({ column }) => column === MEMORY)?.amount ?? 0
+    const domain = fleet.lossDomains[placed.node]!
+    if (placed.node === row) usedBytes += bytes
+    if (placed.standby === row) failoverBytes.set(domain, (failoverBytes.get(domain) ?? 0) + bytes)
+  }
+
+  // One failure domain is lost at a time.
+  const takenBytes = usedBytes + Math.max(0, ...failoverBytes.values())
+  if (takenBytes === 0) return undefined
+
+  const { podUse: _, ...status } = node.status
+  const totalBytes = vmCapacity({ ...node, status }, facts(row))?.memory ?? 0
+  return Math.max(0, totalBytes - takenBytes)
+}

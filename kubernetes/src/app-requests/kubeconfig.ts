@@ -1,0 +1,117 @@
+/** Issues kubeconfigs for tenants' service accounts, with tokens that expire. */
+import { isIPv6 } from 'node:net'
+import type { CreateKubeconfigRequest, CreateKubeconfigResponse } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
+import { checkName, namespaceOfTenant } from '@keelson/shared/model'
+import { sleep, systemClock } from '@keelson/shared/runtime'
+import {
+  type ApiServer,
+  CONFIG_MAPS,
+  type KubeObject,
+  type ObjectKind,
+} from '../api-server/index.ts'
+
+const ACCOUNTS: ObjectKind = {
+  apiVersion: 'v1',
+  kind: 'ServiceAccount',
+  plural: 'serviceaccounts',
+  namespaced: true,
+}
+const ENDPOINT_SLICES: ObjectKind = {
+  apiVersion: 'discovery.k8s.io/v1',
+  kind: 'EndpointSlice',
+  plural: 'endpointslices',
+  namespaced: true,
+}
+
+const DEFAULT_SECONDS = 86_400
+/** The minimum of Kubernetes. */
+const SHORTEST_SECONDS = 600
+/** Less than the time for which the coordinator waits for an answer. */
+const NAMESPACE_WAIT_MS = 15_000
+const POLL_MS = 250
+
+interface TokenRequest extends KubeObject {
+  readonly spec: { readonly expirationSeconds: number }
+  readonly status?: { readonly token: string; readonly expirationTimestamp: string }
+}
+
+interface EndpointSlice extends KubeObject {
+  readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null
+  readonly ports?: readonly { readonly port: number }[] | null
+}
+
+interface RootCa extends KubeObject {
+  readonly data: { readonly 'ca.crt': string }
+}
+
+/** Raises INVALID_ARGUMENT, or FAILED_PRECONDITION if Kubernetes lacks a part of the file. */
+export async function issueKubeconfig(
+  api: ApiServer,
+  request: CreateKubeconfigRequest,
+): Promise<CreateKubeconfigResponse> {
+  const namespace = namespaceOfTenant(checkName('tenant', request.tenant))
+  const expirationSeconds = request.validForSeconds || DEFAULT_SECONDS
+  if (expirationSeconds < SHORTEST_SECONDS)
+    throw new KeelsonError('INVALID_ARGUMENT', 'a kubeconfig must be valid for at least 10 minutes')
+
+  const server = request.apiServer || (await advertisedServer(api))
+  if (URL.parse(server)?.protocol !== 'https:')
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `the API server "${server}" is not a URL such as https://192.0.2.1:6443`,
+    )
+
+  const caPem = await awaitNamespace(api, namespace)
+  if (request.dryRun) return { kubeconfig: '', expiresAt: undefined }
+
+  const tokenRequest: TokenRequest = {
+    apiVersion: 'authentication.k8s.io/v1',
+    kind: 'TokenRequest',
+    metadata: { name: namespace, namespace },
+    spec: { expirationSeconds },
+  }
+  const { expirationTimestamp, token } = (await api.create(ACCOUNTS, tokenRequest, 'token')).status!
+
+  const name = namespace
+  const config = {
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [{ name, cluster: { server, 'certificate-authority-data': btoa(caPem) } }],
+    users: [{ name, user: { token } }],
+    contexts: [{ name, context: { cluster: name, user: name, namespace } }],
+    'current-context': name,
+  }
+  return {
+    kubeconfig: `${JSON.stringify(config, null, 2)}\n`,
+    expiresAt: new Date(expirationTimestamp),
+  }
+}
+
+/** The layer's own address for the API server usually works only inside the cluster. */
+async function advertisedServer(api: ApiServer): Promise<string> {
+  const slice = await api.get<EndpointSlice>(ENDPOINT_SLICES, 'default/kubernetes')
+  const address = slice?.endpoints?.[0]?.addresses[0]
+  const port = slice?.ports?.[0]?.port
+  if (address && port) return `https://${isIPv6(address) ? `[${address}]` : address}:${port}`
+
+  throw new KeelsonError('FAILED_PRECONDITION', 'the Kubernetes API server advertises no address', {
+    details: ['pass its URL with --api-server'],
+  })
+}
+
+/** Waits for the account of a tenant that was just created, and returns the cluster's CA. */
+async function awaitNamespace(api: ApiServer, namespace: string): Promise<string> {
+  const deadline = systemClock.now() + NAMESPACE_WAIT_MS
+
+  while (systemClock.now() < deadline) {
+    const account = await api.get(ACCOUNTS, `${namespace}/${namespace}`)
+    const ca = await api.get<RootCa>(CONFIG_MAPS, `${namespace}/kube-root-ca.crt`)
+    if (account && ca) return ca.data['ca.crt']
+    await sleep(systemClock, POLL_MS)
+  }
+
+  throw new KeelsonError('FAILED_PRECONDITION', `the namespace ${namespace} is not ready`, {
+    details: ['try again, or see the cause in: kubectl get tenants --all-namespaces'],
+  })
+}
