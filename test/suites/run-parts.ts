@@ -4,6 +4,7 @@ import { availableParallelism, freemem, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Outcome, type Runnable, runPart } from './run-part.ts'
 import { lostPart, nextPart } from './schedule.ts'
+import { stopDescendantsOnSigterm } from './stop-descendants.ts'
 import { type Activity, describeOutcome, describeProgress } from './summary.ts'
 
 /** What a part may need at most for each CPU that it keeps busy: three lab nodes. */
@@ -35,6 +36,7 @@ export async function runParts<P extends Runnable>(
 
   using reports = mkdtempDisposableSync(join(tmpdir(), 'keelson-reports-'))
   using cleanup = new DisposableStack()
+  cleanup.use(stopDescendantsOnSigterm())
   const printProgress = (): void =>
     print(describeProgress([...active.keys()], outcomes.length, parts.length, Date.now()))
   cleanup.adopt(setInterval(printProgress, PROGRESS_INTERVAL_MS), clearInterval)

@@ -103,6 +103,15 @@ it('continues after a kill, without repeating a passed suite', () => {
   expect(started()).toEqual(['a', 'b', 'b', 'c'])
 })
 
+it('stops the running suite on SIGTERM, and records nothing for it', async () => {
+  const script = `trap 'echo stopped >>started.log' TERM; sleep 600 & kill "$RUNNER_PID"; wait`
+  createRepository(suite('a', `exec >/dev/null 2>&1; ${script}`))
+
+  expect(check().signal).toBe('SIGTERM')
+  await expect.poll(started).toEqual(['a', 'stopped'])
+  expect(read(RESULTS_FILE)).toBe('')
+})
+
 it('fails, and names a failed, a skipped and an outdated suite', () => {
   write('partial.test.js', "it('runs', () => {})\nit.skip('is skipped', () => {})\n")
   const partial = { ...suite('partial'), command: ['vitest', 'run', '--globals'], isVitest: true }
