@@ -11,17 +11,12 @@ import {
 import { createFakeTransferNetwork } from '@keelson/agent/storage/transfer'
 import type { CurrentTerm } from '@keelson/coordinator/api'
 import type { StateView } from '@keelson/coordinator/state'
-import {
-  createMemoryDisk,
-  type MemoryDisk,
-  openMemoryStore,
-  type Transaction,
-} from '@keelson/coordinator/store'
+import { createMemoryDisk, type MemoryDisk, type Transaction } from '@keelson/coordinator/store'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
 import type { Volume } from '@keelson/shared/model'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
-import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/server/terms.ts'
+import { startInProcess, type Terms } from '../programs/in-process.ts'
 import { createHost, type Originals, type SimulatedHost } from './host.ts'
 import { createJournal, type Journal } from './journal.ts'
 import { createNetwork, type Network } from './network.ts'
@@ -156,19 +151,15 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     },
     async startCoordinator() {
       if (terms) return
-      const started = await startTerms({
+      const started = await startInProcess({
         clock,
         rng,
         log,
-        limits: DEFAULT_LIMITS,
-        checked: true,
-        openStore: async () => ({
-          store: openMemoryStore(disk, {
-            faults: { beforeCommit: storeFault, afterCommit },
-            delay: { clock, delayMs: () => rng.next() * world.storeDelayMs },
-          }),
-        }),
-        createAuthority: async () => ({ certificatePem: 'simulated', privateKeyPem: 'simulated' }),
+        disk,
+        store: {
+          faults: { beforeCommit: storeFault, afterCommit },
+          delay: { clock, delayMs: () => rng.next() * world.storeDelayMs },
+        },
       })
       terms = started
       world.note('coordinator serves')
