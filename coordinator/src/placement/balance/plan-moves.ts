@@ -69,7 +69,8 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
     nodes,
     seed,
     maximumMoves: maximumMoves - repairs.length,
-    evaluations: evaluationsFor(fleet.vms.size + fleet.volumes.size),
+    evaluations:
+      repairs.length < maximumMoves ? evaluationsFor(fleet.vms.size + fleet.volumes.size) : 0,
     ...(targets && searchOptionsFor(targets)),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - spentBytes }),
   })
