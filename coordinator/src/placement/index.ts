@@ -70,7 +70,7 @@ export {
   provisionableBytes,
   reservationFor,
 } from './view/index.ts'
-export { type BrokenRule, brokenVolumeRules } from './volume-compliance.ts'
+export { type BrokenRule, brokenTenantRule, brokenVolumeRules } from './volume-compliance.ts'
 export * from './warnings.ts'
 export {
   buildClusterModel,

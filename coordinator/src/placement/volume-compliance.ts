@@ -3,9 +3,22 @@
  * can change.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { isDiskful, type ReplicaRule, type Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  NO_RULES,
+  parseSelector,
+  type ReplicaRule,
+  type Volume,
+} from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
-import { domainRule, shortLabel, volumeRules, withClass } from './rules/index.ts'
+import {
+  domainRule,
+  restrictToTenantNodes,
+  shortLabel,
+  volumeIsolation,
+  volumeRules,
+  withClass,
+} from './rules/index.ts'
 import { demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
 /** A rule that a volume breaks where it is. */
@@ -54,6 +67,25 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
     if (error instanceof KeelsonError) return [{ why: error.message, nodes: [] }]
     throw error
   }
+}
+
+/** Why a volume's replicas break its tenant's node selector or any tenant's isolation, if so. */
+export function brokenTenantRule(state: StateView, { meta, status }: Volume): string | undefined {
+  const { name, tenant = '' } = meta
+  const view = fleetView(state)
+  const { nodeSelector } = restrictToTenantNodes(state, { tenant, rules: NO_RULES }).rules
+  const [isolation] = volumeIsolation(view, { name, tenant })
+
+  for (const { node, pool } of status.replicas.filter(isDiskful)) {
+    if (!parseSelector(nodeSelector)(state.nodes.get(node)!.meta.labels)) {
+      return `tenant "${tenant}" may not use their nodes`
+    }
+
+    const row = view.poolRow(poolId(node, pool))
+    const why = row < 0 ? undefined : isolation?.check(row)
+    if (why) return why
+  }
+  return undefined
 }
 
 /** How replicas on these nodes violate a failure domain rule; undefined if they satisfy it. */

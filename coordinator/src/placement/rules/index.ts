@@ -25,5 +25,6 @@ export { linkRule, reachingNodes, SHARED_SWITCH, SWITCH_LABEL, whyUnreachable } 
 export { taintPreferences } from './node-rules.ts'
 export * from './numa.ts'
 export { sharedVolumeCheck, sharesVolume } from './shared-volumes.ts'
+export { restrictToTenantNodes, volumeIsolation } from './tenant-rules.ts'
 export { compileTiebreaker, type TiebreakerRequest } from './tiebreaker.ts'
 export { staticVmRules } from './vm-rules.ts'

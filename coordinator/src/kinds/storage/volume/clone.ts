@@ -28,23 +28,9 @@ import {
 import { demandOfVolume, placeTiebreaker } from '../../../placement/index.ts'
 import { createDraft, type Draft, poolId, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import {
-  findSnapshot,
-  findVolume,
-  isOnline,
-  isRepeatedCreate,
-  newMeta,
-  type ResourceOrigin,
-} from '../../common/lookup.ts'
+import { findSnapshot, findVolume, isOnline, newMeta } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import { isUnconstrained } from '../../common/rules.ts'
-import {
-  copiedVolumeSpec,
-  endEncryptionRequirement,
-  protectionOf,
-  requiresEncryption,
-  type VolumeSource,
-} from '../../copies/index.ts'
+import { requiresEncryption } from '../../copies/index.ts'
 import {
   alwaysReplicates,
   freeDrbdNodeId,
@@ -60,7 +46,6 @@ import { placeAddedReplica, whyReplicationIncompatible } from '../replica/move-t
 import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
 import { retireReplica, waitToRetire } from '../replica/removal.ts'
 import {
-  completeVolumeSpec,
   findReplica,
   putVolume,
   sourceSnapshotClaim,
@@ -70,13 +55,22 @@ import {
 import { replicaWaits } from '../replica/waits.ts'
 import { dropSnapshots } from '../snapshot/consistency-group.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
+import { leaveCrowdedGroups, requireTenantRules } from './copy-rules.ts'
+import { atLeast, copiedSpec, isRepeatedCopy, originOf, recordProtection } from './copy-spec.ts'
 import { prepareImageSource } from './image-source.ts'
 import { markDeleting } from './volume.ts'
+
+/** How the caller treats the new volume. */
+export interface CopyOptions {
+  /** It moves the volume to where its rules hold, or else calls `leaveCrowdedGroups`. */
+  readonly isPlacedLater?: boolean
+}
 
 /** Makes a volume of a snapshot, on the nodes that have the snapshot. */
 export function decideRestoreSnapshot(
   state: StateView,
   command: CommandOf<'RestoreSnapshot'>,
+  { isPlacedLater }: CopyOptions = {},
 ): Decision {
   const { stamp, volume: name } = command
   const snapshot = findSnapshot(state, command.snapshot)
@@ -97,6 +91,8 @@ export function decideRestoreSnapshot(
   const { preferred, spare } = restoreSources(state, snapshot)
   const isCountImplied = !command.replicas && !command.storageClass
   makeOf(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
+  requireTenantRules(draft, name, source)
+  if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
   recordProtection(draft, name, source, notes)
   const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
@@ -118,7 +114,11 @@ function restoreSources(state: StateView, snapshot: Snapshot) {
 }
 
 /** Makes a new volume with the present data of another. */
-export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVolume'>): Decision {
+export function decideCloneVolume(
+  state: StateView,
+  command: CommandOf<'CloneVolume'>,
+  { isPlacedLater }: CopyOptions = {},
+): Decision {
   const { labels, name, snapshotUid, stamp } = command
   const volume = findVolume(state, command.volume)
   const draft = createDraft(state, stamp)
@@ -137,6 +137,8 @@ export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVol
   takeSnapshots(draft, [wanted], {}, sources.length > 1)
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
   makeOf(draft, sources, { meta, spec }, least + sizeBytes)
+  requireTenantRules(draft, name, volume)
+  if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
   recordProtection(draft, name, volume, notes)
   const message = `copying ${command.volume} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
@@ -346,62 +348,4 @@ function requireReplication(state: StateView, node: string, name: string): void 
   refusePrecondition(
     `volume "${name}" cannot be replicated: its source data is on ${node}, and ${problem}`,
   )
-}
-
-/** The spec of a volume that starts from a snapshot of another, and the protection it lacks. */
-function copiedSpec(
-  state: StateView,
-  source: Volume,
-  { replicas = 0, storageClass = '' }: Pick<CommandOf<'CloneVolume'>, 'replicas' | 'storageClass'>,
-  snapshot: string,
-): { readonly spec: Volume['spec']; readonly notes: readonly string[] } {
-  const wanted: VolumeSource = {
-    spec:
-      storageClass === ''
-        ? { ...source.spec, replicas: replicas || source.spec.replicas }
-        : completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' }),
-    protection: protectionOf(state, source),
-    // The CSI driver always names a class.
-    isClassChosen: storageClass !== '' && storageClass !== source.spec.storageClass,
-  }
-  const notes = new Set<string>()
-  const { rules, ...spec } = copiedVolumeSpec(state, 'clone', wanted, notes, snapshot)
-  return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
-}
-
-/** The event reaches the users of clients that show no warnings, such as the CSI driver. */
-function recordProtection(
-  draft: Draft,
-  name: string,
-  source: Volume,
-  notes: readonly string[],
-): void {
-  endEncryptionRequirement(draft, name, source.spec)
-  if (notes.length > 0)
-    draft.event('Warning', 'CopyLessProtected', `volume/${name}`, notes.join('; '))
-}
-
-/** Compares only what a request decides, because the source can change before a retry. */
-function isRepeatedCopy(
-  existing: Volume | undefined,
-  { encrypted: _encrypted, nodes: _nodes, rules: _rules, ...requested }: Volume['spec'],
-  tenant: string,
-): boolean {
-  return isRepeatedCreate<object>('volume', existing, { ...existing?.spec, ...requested }, tenant)
-}
-
-/** Whose a copy is. */
-function originOf(
-  { kubernetes, tenant }: Pick<CommandOf<'CloneVolume'>, 'kubernetes' | 'tenant'>,
-  { meta }: Volume,
-): ResourceOrigin {
-  const owner = tenant || meta.tenant
-  return { ...(owner !== undefined && { tenant: owner }), ...(kubernetes && { kubernetes }) }
-}
-
-/** The size asked for, or what there is; INVALID_ARGUMENT if that is more. */
-function atLeast(least: number, asked: number, source: string, copy: string): number {
-  if (asked === 0 || asked >= least) return asked || least
-  const problem = `${source} has ${formatSize(least)}, ${copy} of ${formatSize(asked)} is too small`
-  throw new KeelsonError('INVALID_ARGUMENT', problem)
 }

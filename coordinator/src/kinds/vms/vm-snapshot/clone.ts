@@ -38,6 +38,7 @@ import {
   decideCloneVolume,
   decideRestoreSnapshot,
 } from '../../storage/volume/clone.ts'
+import { leaveCrowdedGroups } from '../../storage/volume/copy-rules.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { MAX_NEW_VOLUMES } from '../vm/admit.ts'
 import { createVmFromVolumes, type VmFromVolumes } from '../vm/from-volumes.ts'
@@ -137,9 +138,13 @@ function createClone(
 }
 
 /** A clone whose disks have to move gets its run policy now, but no node yet. */
-function createVm({ command, draft, source }: CloneContext, wanted: VmFromVolumes): void {
+function createVm({ command, draft, notes, source }: CloneContext, wanted: VmFromVolumes): void {
   const { name, spec } = wanted
   const relocation = planRelocation(draft, wanted, !!command.storageClass)
+  for (const volume of relocation ? [] : wanted.ownedVolumes) {
+    for (const note of leaveCrowdedGroups(draft, volume)) notes.add(note)
+  }
+
   const halted: VmFromVolumes = { ...wanted, spec: { ...spec, runPolicy: 'Halted' } }
   createVmFromVolumes(draft, relocation ? halted : wanted)
   const created = draft.get('virtualMachine', name)!
@@ -212,12 +217,19 @@ function copyDisk(
   requireSpaceForDisk(draft, replicas || findVolume(draft.state, volume).spec.replicas)
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${name}`) }
   const request = { stamp, tenant, storageClass, replicas, labels: {}, sizeBytes: 0 }
-  const restore = isSnapshot(source) ? decideRestoreSnapshot : decideCloneFromHidden
+  const options = { isPlacedLater: true }
+  const restore: typeof decideRestoreSnapshot = isSnapshot(source)
+    ? decideRestoreSnapshot
+    : decideCloneFromHidden
   const snapshotUid = derivedUid(stamp.uid, 'snapshot')
   const outcome = includeDecision(draft, (state) =>
     snapshot === undefined
-      ? decideCloneVolume(state, { ...request, type: 'CloneVolume', volume, name, snapshotUid })
-      : restore(state, { ...request, type: 'RestoreSnapshot', snapshot, volume: name }),
+      ? decideCloneVolume(
+          state,
+          { ...request, type: 'CloneVolume', volume, name, snapshotUid },
+          options,
+        )
+      : restore(state, { ...request, type: 'RestoreSnapshot', snapshot, volume: name }, options),
   )
   for (const note of outcome.notes ?? []) notes.add(note)
   return name

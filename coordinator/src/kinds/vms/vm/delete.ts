@@ -9,6 +9,7 @@ import { failOperations, findConflict, requireNoConflict } from '../../../operat
 import {
   createDraft,
   type Draft,
+  deletingTenantOf,
   type OperationRecord,
   type StateView,
   type VmRecord,
@@ -59,6 +60,16 @@ export function decideDeleteVirtualMachine(
     discardImportedVm(draft, vm)
     return draft.decision({ name, volumes })
   }
+
+  // They would stay in their sources' pools, against their class and rules. A tenant's deletion
+  // keeps them only until their turn.
+  if (keepVolumes && vm.relocation && !force && !deletingTenantOf(state, vm.meta.tenant)) {
+    refusePrecondition(
+      `the volumes of VM "${name}" cannot be kept: it is still being cloned`,
+      'wait for the clone, or delete the VM with its volumes',
+    )
+  }
+
   const { engine } = vm.status
   if (engine && !force) {
     const going = asGoing(vm, keepVolumes, stamp.now)

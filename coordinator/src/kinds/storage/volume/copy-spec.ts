@@ -1,0 +1,72 @@
+/** Derives the spec, owner and size of a clone or restored snapshot from its source. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { formatSize, type Volume } from '@keelson/shared/model'
+import type { Draft, StateView } from '../../../state/index.ts'
+import type { CommandOf } from '../../common/command.ts'
+import { isRepeatedCreate, type ResourceOrigin } from '../../common/lookup.ts'
+import { isUnconstrained } from '../../common/rules.ts'
+import {
+  copiedVolumeSpec,
+  endEncryptionRequirement,
+  protectionOf,
+  type VolumeSource,
+} from '../../copies/index.ts'
+import { completeVolumeSpec } from '../replica/volume-record.ts'
+
+/** The spec of a volume that starts from a snapshot of another, and the protection it lacks. */
+export function copiedSpec(
+  state: StateView,
+  source: Volume,
+  { replicas = 0, storageClass = '' }: Pick<CommandOf<'CloneVolume'>, 'replicas' | 'storageClass'>,
+  snapshot: string,
+): { readonly spec: Volume['spec']; readonly notes: string[] } {
+  const wanted: VolumeSource = {
+    spec:
+      storageClass === ''
+        ? { ...source.spec, replicas: replicas || source.spec.replicas }
+        : completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' }),
+    protection: protectionOf(state, source),
+    // The CSI driver always names a class.
+    isClassChosen: storageClass !== '' && storageClass !== source.spec.storageClass,
+  }
+  const notes = new Set<string>()
+  const { rules, ...spec } = copiedVolumeSpec(state, 'clone', wanted, notes, snapshot)
+  return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
+}
+
+/** The event reaches the users of clients that show no warnings, such as the CSI driver. */
+export function recordProtection(
+  draft: Draft,
+  name: string,
+  source: Volume,
+  notes: readonly string[],
+): void {
+  endEncryptionRequirement(draft, name, source.spec)
+  if (notes.length > 0)
+    draft.event('Warning', 'CopyLessProtected', `volume/${name}`, notes.join('; '))
+}
+
+/** Compares only what a request decides, because the source can change before a retry. */
+export function isRepeatedCopy(
+  existing: Volume | undefined,
+  { encrypted: _encrypted, nodes: _nodes, rules: _rules, ...requested }: Volume['spec'],
+  tenant: string,
+): boolean {
+  return isRepeatedCreate<object>('volume', existing, { ...existing?.spec, ...requested }, tenant)
+}
+
+/** Whose a copy is. */
+export function originOf(
+  { kubernetes, tenant }: Pick<CommandOf<'CloneVolume'>, 'kubernetes' | 'tenant'>,
+  { meta }: Volume,
+): ResourceOrigin {
+  const owner = tenant || meta.tenant
+  return { ...(owner !== undefined && { tenant: owner }), ...(kubernetes && { kubernetes }) }
+}
+
+/** The size asked for, or what there is; INVALID_ARGUMENT if that is more. */
+export function atLeast(least: number, asked: number, source: string, copy: string): number {
+  if (asked === 0 || asked >= least) return asked || least
+  const problem = `${source} has ${formatSize(least)}, ${copy} of ${formatSize(asked)} is too small`
+  throw new KeelsonError('INVALID_ARGUMENT', problem)
+}
