@@ -181,3 +181,26 @@ it('starts no second guest when the agent of the old node restarts', () =>
     await wait(60_000)
     expect(guestsOf('web')).not.toContain(home)
   }))
+
+it('demotes a replaced primary although the only current replica has no quorum', () =>
+  runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
+    const attach = { volume: 'data', sharedMs: 0, force: false }
+    await createVolume('data', { replicas: 2 })
+    const [old = '', next = ''] = state()
+      .volumes.get('data')!
+      .status.replicas.map(({ node }) => node)
+    await run('AttachVolume', { ...attach, node: old })
+    await wait(4_000)
+
+    faults.killAgent(old)
+    const reconnect = faults.cutReplication(old)
+    await wait(10_000)
+    await run('AttachVolume', { ...attach, node: next })
+    await wait(4_000)
+
+    const powerOn = faults.powerOff(next)
+    powerOn()
+    await wait(2_000)
+    reconnect()
+    await until(() => host(old).replicated.list()[0]?.role === 'Secondary')
+  }))

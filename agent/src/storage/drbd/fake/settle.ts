@@ -114,9 +114,12 @@ function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): 
 /** Whether a suspended primary meets a peer that went on without it. */
 function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): boolean {
   if (!member.primary || !ioSuspendReasons(group, member).includes('quorum')) return false
-  if (!peer.quorum) return false
+
+  // Any failed handshake demotes it, whether or not the peer has quorum.
   const [own, other] = [attachedMetadataOf(member), attachedMetadataOf(peer)]
   if (own && other && ['older', 'apart'].includes(compareGenerations(own, other))) return true
+  if (!peer.quorum) return false
+
   const isReplaced = [peer, ...connectedTo(group, peer)].some(
     (one) => one !== member && one.primary,
   )
@@ -223,7 +226,11 @@ export function removeMember(
 ): void {
   const data = attachedMetadataOf(member)
   const others = connectedTo(group, member)
-  if (orderly && fabric.profile.kind === 'Full' && data && others.some(({ primary }) => primary)) {
+  // DRBD outdates only with quorum turned on, and never the last data that a primary can reach.
+  const writesOn = (peer: Member): boolean =>
+    peer.primary &&
+    [peer, ...connectedTo(group, peer)].some((one) => one !== member && isUpToDate(one))
+  if (orderly && member.config.replication.quorum && data && others.some(writesOn)) {
     if (data.state === 'UpToDate') data.state = 'Outdated'
     for (const other of others) attachedMetadataOf(other)?.outdated.add(nodeOf(member))
   }
