@@ -157,7 +157,7 @@ export const nouns: readonly Noun[] = [
   },
   {
     name: 'app',
-    summary: 'manage apps such as databases, and develop app definitions',
+    summary: 'manage apps such as databases, and their definitions',
     heading: 'Tenants:',
     load: async () => (await import('./app/index.ts')).app,
   },

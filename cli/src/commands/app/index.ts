@@ -12,6 +12,6 @@ import { wait } from './wait.ts'
 /** The noun. */
 export const app: VerbGroup = {
   name: 'app',
-  summary: 'manage apps such as databases, and develop app definitions',
+  summary: 'manage apps such as databases, and their definitions',
   verbs: [create, list, show, wait, credentials, update, remove, lint, render, test, manifest],
 }
