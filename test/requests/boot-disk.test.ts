@@ -127,6 +127,19 @@ describe('a reinstall', () => {
     await expect(run('ReinstallVirtualMachine', NEW)).rejects.toThrow('deletion protection')
   })
 
+  it('gives the place of a kept disk in its group to the new one', async () => {
+    await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
+    const rules = { groups: [{ name: 'pair', relation: 'RULE_RELATION_APART' }] }
+    const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: 8 * MIB, rules } } }]
+    await run('CreateVirtualMachine', vm('web', { disks }))
+    await run('ReinstallVirtualMachine', { ...NEW, keepVolume: true })
+
+    const members = volumes().filter(
+      (name) => cluster.state.volumes.get(`shop/${name}`)!.spec.rules?.groups.length,
+    )
+    expect([volumes().length, members]).toEqual([2, ['web-root-2']])
+  })
+
   it('leaves the VM running if the new volume is deleted', async () => {
     await createVm()
     const before = getVm()

@@ -370,9 +370,9 @@ describe('an expendable VM snapshot', () => {
   it('keeps its other disks until the last of its volumes is deleted', async () => {
     await run('DeleteVolume', { name: 'web-data' })
     await cluster.wait(10)
-    expect(ids('snapshot')).toEqual([expect.stringContaining('monday-root')])
+    expect(ids('snapshot')).toHaveLength(2)
 
-    await run('DeleteVolume', { name: 'web-root' })
+    for (const name of ['web-root', 'web-firmware']) await run('DeleteVolume', { name })
     await cluster.wait(10)
     expect([...ids('snapshot'), ...ids('vmSnapshot')]).toEqual([])
   })

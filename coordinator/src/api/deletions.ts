@@ -1,6 +1,6 @@
 /** Fills in the field `deletions` of every response that has one, without help from its handler. */
 import { typeOf } from '@keelson/shared/fields'
-import type { ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'
+import type { ServiceMethods } from '@keelson/shared/grpc'
 import type { Deletions } from '@keelson/shared/model'
 import { rpcMethodName } from './authorization.ts'
 import type { ConditionalContext } from './mutation.ts'
@@ -8,10 +8,7 @@ import type { ConditionalContext } from './mutation.ts'
 type Handler = (request: object, context: ConditionalContext) => Promise<object>
 
 /** The same handlers, which report what their commands delete. */
-export function withReportedDeletions<S extends ServiceMethods>(
-  service: S,
-  handlers: ServiceHandlers<S>,
-): ServiceHandlers<S> {
+export function withReportedDeletions<H extends object>(service: ServiceMethods, handlers: H): H {
   const wrapped = Object.entries(handlers as Readonly<Record<string, Handler>>).map(
     ([key, handle]) => {
       const { path, responseStream } = service[key]!

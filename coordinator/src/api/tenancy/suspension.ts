@@ -14,7 +14,10 @@ export function suspensionError(state: StateView, context: CallContext): Keelson
 }
 
 /** The refusal of every change by the tenant's tokens; undefined if they may make changes. */
-export function readOnlyError(state: StateView, tenant: string): KeelsonError | undefined {
+export function readOnlyError(
+  state: StateView,
+  tenant: string | undefined,
+): KeelsonError | undefined {
   if (deletingTenantOf(state, tenant) !== undefined)
     return new KeelsonError('PERMISSION_DENIED', `tenant "${tenant}" is being deleted`, {
       reason: 'deleting',

@@ -143,6 +143,19 @@ describe.each(HOLDS)('a VM that is held by a $kind', ({ begin, end, kind }) => {
     expect(vmOf(cluster).status).toMatchObject({ phase: 'Running', node: 'a' })
   })
 
+  it('does not return to a node that its rules exclude by then', async () => {
+    const cluster = await prepare(1, begin)
+    await cluster.script(
+      'volume move x --from a --to b',
+      'vm update web --nodes b',
+      'operation cancel volume/x',
+    )
+    end(cluster)
+    cluster.settle()
+
+    expect(vmRunState(cluster.state, vmOf(cluster)).hold?.kind).toBe('DisksElsewhere')
+  })
+
   it('has a disk migrated offline, and starts afterward', async () => {
     const cluster = await prepare(1, begin, 'pool a q LVM_THIN 100GiB')
     cluster.run('MigrateVolume', '', { volume: 'x', pool: 'q' })

@@ -108,6 +108,12 @@ function inheritSettings(draft: Draft, from: string, to: string): void {
       ...(deletionProtection && { deletionProtection }),
     },
   })
+
+  // If the old volume is kept, it shares its nodes with the new one, which has taken its place.
+  if (rules) {
+    const unbound = { ...rules, affinities: [], groups: [] }
+    draft.put('volume', from, { ...old, spec: { ...old.spec, rules: unbound } })
+  }
 }
 
 function addRescueDisk(

@@ -11,7 +11,9 @@ export function rejoinDisks(draft: Draft, vm: VmRecord): boolean {
     hasVmHold(state, vm, 'DisksElsewhere') && !hasVmHold(state, vm, 'DiskOperation')
   if (!isStranded || !isAtRest(state, vm)) return false
 
+  const allowed = vm.spec.rules.nodes
   const nodes = dataReplicas(findUnreachableDisk(state, vm, vm.status.node)!)
+    .filter(({ node }) => allowed.length === 0 || allowed.includes(node))
     .flatMap(({ node }) => state.nodes.get(node) ?? [])
     .filter(({ meta }) => !findUnreachableDisk(state, vm, meta.name))
     .sort((a, b) => Number(b.spec.schedulable) - Number(a.spec.schedulable))
