@@ -7,7 +7,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { isConnected } from '../../../coordinator/src/kinds/storage/replica/connections.ts'
 import { ACTOR, type Answer } from '../admin.ts'
 import type { SimulatedHost } from '../host.ts'
-import type { Repair } from '../injector.ts'
+import { all, type Repair } from '../injector.ts'
 import { request } from '../request.ts'
 import { FAULTS } from './faults.ts'
 import { cancelOperation, OPERATIONS, type Subject } from './operations.ts'
@@ -170,7 +170,12 @@ async function leaveStaleReplica(run: StorageRun, volume: string): Promise<void>
   const outages = holders.map((node) =>
     isFatal ? destroy(run, node) : run.repairLater(run.partition(node)),
   )
+
+  // A diskless writer rejects older data only until it reboots.
+  const clients = nodesWhere(run, volume, (one) => isPrimary(one) && !isUpToDate(one))
+  const powerOn = all(clients.map(run.faults.powerOff))
   await pause(run, WRITE_MS)
+  powerOn()
   repairStale()
 
   for (let attempt = 0; attempt < 4; attempt++) {

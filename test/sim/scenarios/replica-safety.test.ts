@@ -314,3 +314,22 @@ it('does not reuse a replica that a restored cluster state has turned back into 
       `pool ${c}/local has a foreign copy`,
     )
   }))
+
+it('attaches no diskless client while a stale replica could be the first to return', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, faults, run, wait } = scenario
+    const [a, b, c] = await createPair(scenario)
+    await run('RemoveReplica', { volume: 'v', node: c })
+    await wait(3_000)
+    faults.powerOff(b)
+    await run('AttachVolume', { ...ATTACH, node: a })
+    await untilWritten(scenario)
+    await run('DetachVolume', { volume: 'v', node: a })
+    await wait(3_000)
+    faults.isolate(a)
+    await wait(10_000)
+
+    expect((await attempt('AttachVolume', { ...ATTACH, node: c }))?.reason).toBe(
+      'breaks-redundancy',
+    )
+  }))

@@ -37,6 +37,48 @@ it.each([
 
     faults.powerOff(later)
     await run('AttachVolume', { ...ATTACH, node: earlier, force: true })
-    expect(status().conditions.map(({ type }) => type)).not.toContain('UnrecordedWriter')
+    expect(status().conditions.map(({ type }) => type)).not.toContain(`UnrecordedWriter.${later}`)
   }),
 )
+
+it('does not promote a returning writer whose replica was rebuilt and used elsewhere', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { createVolume, faults, run, state, until, wait, world } = scenario
+    const status = () => state().volumes.get('v')!.status
+    await createVolume('v', { replicas: 2 })
+    const earlier = status().replicas[0]!.node
+    await run('AttachVolume', { ...ATTACH, node: earlier })
+    await wait(3_000)
+    const backup = world.disk.clone()
+
+    const powerOn = faults.powerOff(earlier)
+    await until(() => status().replicas[0]!.phase === 'Deleting')
+    await wait(3_000)
+    await run('AttachVolume', { ...ATTACH, node: status().replicas.at(-1)!.node })
+    await wait(3_000)
+
+    faults.restore(backup)
+    await wait(20_000)
+    powerOn()
+    await wait(20_000)
+
+    expect(status().attachments).toBeUndefined()
+  }))
+
+it('attaches a volume while the deletion of its former primary is held', () =>
+  runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait, world }) => {
+    const replicas = () => state().volumes.get('v')!.status.replicas
+    await createVolume('v', { replicas: 3 })
+    await run('AttachVolume', { ...ATTACH, node: replicas()[0]!.node })
+    await wait(3_000)
+    const powerOn = faults.powerOff(replicas()[0]!.node)
+    await until(() => replicas()[0]!.phase === 'Deleting')
+    await wait(3_000)
+
+    faults.restore(world.disk.clone())
+    powerOn()
+    await wait(20_000)
+
+    expect(replicas()[0]!.phase).toBe('Deleting')
+    await run('AttachVolume', { ...ATTACH, node: replicas()[1]!.node })
+  }))

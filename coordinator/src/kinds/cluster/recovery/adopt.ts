@@ -27,7 +27,10 @@ export function moveRecord(
   )
   if (!volumes.every((volume) => volume !== undefined)) return undefined
   for (const volume of volumes.filter(isReplicated)) {
-    const known = found.claim === 'Running' ? withoutUnrecordedWriter(volume) : volume
+    // A diskless client has no data of its own, and is on record now.
+    const known = found.clients.some(({ volumeUid }) => volumeUid === contentUidOf(volume))
+      ? withoutUnrecordedWriter(volume, node)
+      : volume
     putVolume(draft, withStatus(known, { attachments: [{ node, attachedAt: stamp.now }] }))
     for (const replica of volume.status.replicas) draft.touchNode(replica.node)
   }

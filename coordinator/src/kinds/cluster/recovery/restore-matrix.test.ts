@@ -87,6 +87,7 @@ function reportAfterRestore({ run, state }: ModelCluster, reality: StateView, no
   }
 
   const { missing, segments, vms } = findOnNode(state, node, observed)
+  for (const report of observed.replicas) run('RecoverReplica', node, { node, report })
   for (const found of vms) run('RecoverVm', node, { node, found })
   for (const name of missing) run('MarkVmMissing', node, { node, name })
   run('EndNodeRecovery', node, { node, segments, data: findData(state, node, observed) })

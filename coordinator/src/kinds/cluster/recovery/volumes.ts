@@ -11,8 +11,16 @@ import {
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
-import { findReplica, putVolume, withoutAttachment } from '../../storage/replica/volume-record.ts'
-import { withUnrecordedWriter } from '../../storage/volume/unrecorded-writers.ts'
+import {
+  findReplica,
+  putVolume,
+  withoutAttachment,
+  withStatus,
+} from '../../storage/replica/volume-record.ts'
+import {
+  hasUnrecordedWriter,
+  withUnrecordedWriter,
+} from '../../storage/volume/unrecorded-writers.ts'
 
 /** Runs before the node gets the restored desired state, which makes DRBD forget unknown peers. */
 export function decideRecoverReplica(
@@ -22,34 +30,50 @@ export function decideRecoverReplica(
   const draft = createDraft(state, stamp)
   const name = state.nodeIndex.volumeByUid(report.volumeUid) ?? ''
   const stored = state.volumes.get(name)
-  if (!stored || !report.replication) return draft.decision({ name })
+  if (!stored) return draft.decision({ name })
 
-  let volume = stored
-  for (const writer of unrecordedWriters(stored, node, report.replication)) {
+  let volume = withReportedRole(stored, node, report)
+  const writers = report.replication ? unrecordedWriters(stored, node, report.replication) : []
+  for (const writer of writers) {
     volume = withUnrecordedWriter(volume, writer, stamp.now)
   }
 
-  // The restored attachment would promote the node again, without the checks of an attach.
-  if (wasDetached(stored, node, report)) {
-    volume = withoutAttachment(volume, node)
-    draft.touchNode(node)
-    draft.event('Warning', 'VolumeDetached', `volume/${name}`, `from ${node}, after the backup`)
+  // A restored attachment would promote its node again, without the checks of an attach.
+  for (const { node: attached } of stored.status.attachments ?? []) {
+    const last = attached === node ? report : findReplica(stored, attached)
+    const isObsolete =
+      hasUnrecordedWriter(volume) || (attached === node && hasNewerEpoch(stored, node, report))
+    if (!isObsolete || last?.replication?.role === 'Primary') continue
+
+    volume = withoutAttachment(volume, attached)
+    draft.touchNode(attached)
+    draft.event('Warning', 'VolumeDetached', `volume/${name}`, `from ${attached}, after the backup`)
   }
 
   if (volume !== stored) putVolume(draft, volume)
   return draft.decision({ name })
 }
 
-/** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */
-function wasDetached(
-  volume: Volume,
-  node: string,
-  { epoch = 0, replication }: ObservedReplica,
-): boolean {
-  const isAttached = volume.status.attachments?.some((one) => one.node === node) ?? false
-  const hasNewerEpoch = epoch > (findReplica(volume, node)?.epoch ?? 0)
+/**
+ * A primary must be on record before its node stops being awaited. A replica whose deletion is held
+ * never reports again, and would pass for a primary for ever.
+ */
+function withReportedRole(volume: Volume, node: string, { replication }: ObservedReplica): Volume {
+  const own = findReplica(volume, node)
+  const isPrimary = replication?.role === 'Primary'
+  if (!own || isPrimary === (own.replication?.role === 'Primary')) return volume
+  if (!isPrimary && own.phase !== 'Deleting') return volume
 
-  return isAttached && hasNewerEpoch && replication?.role === 'Secondary'
+  const { replication: _, ...rest } = own
+  const reported = replication ? { ...rest, replication } : rest
+  return withStatus(volume, {
+    replicas: volume.status.replicas.map((one) => (one === own ? reported : one)),
+  })
+}
+
+/** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */
+function hasNewerEpoch(volume: Volume, node: string, { epoch = 0 }: ObservedReplica): boolean {
+  return epoch > (findReplica(volume, node)?.epoch ?? 0)
 }
 
 function unrecordedWriters(

@@ -12,7 +12,6 @@ import {
 } from '@keelson/shared/model'
 import { type Draft, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import { refuseVolume } from '../../common/refuse.ts'
-import { withStatus } from './volume-record.ts'
 
 /** Describes the writes that `source` has and `target` lacks; undefined if there are none. */
 export function describeUnsentWrites(
@@ -42,11 +41,18 @@ export function followOutOfSync(draft: Draft, volume: Volume): Volume {
   const message = findProblem(draft.state, volume)
   if (message === undefined) {
     if (!isKnown) return volume
-    return withStatus(volume, { conditions: conditions.filter(({ type }) => type !== OUT_OF_SYNC) })
+    return withConditions(
+      volume,
+      conditions.filter(({ type }) => type !== OUT_OF_SYNC),
+    )
   }
   if (!isKnown) draft.event('Warning', OUT_OF_SYNC, `volume/${volume.meta.name}`, message)
   const condition = { type: OUT_OF_SYNC, status: 'True', reason: 'UnsentWrites', message } as const
-  return withStatus(volume, { conditions: setCondition(conditions, condition, draft.stamp.now) })
+  return withConditions(volume, setCondition(conditions, condition, draft.stamp.now))
+}
+
+function withConditions(volume: Volume, conditions: Volume['status']['conditions']): Volume {
+  return { ...volume, status: { ...volume.status, conditions } }
 }
 
 /** Raises FAILED_PRECONDITION for a change that could overwrite or hide unsent writes. */

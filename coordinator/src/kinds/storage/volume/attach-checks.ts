@@ -15,7 +15,7 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
 import { isConnected, isOutdatedAndDisconnected } from '../replica/connections.ts'
 import { obstaclesToUse } from '../replica/newer-data.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
+import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
 import { acceptAsCurrent } from '../replica/safety-rule.ts'
 import { withStatus } from '../replica/volume-record.ts'
 
@@ -88,10 +88,13 @@ export function withUsableReplica(
  * except for discarded changes.
  */
 function refuseOldSource(state: StateView, volume: Volume, node: string): void {
-  const { discardingNode, replicas } = volume.status
+  const { discardingNode } = volume.status
   const counts = (one: { readonly node: string }) => one.node !== discardingNode
-  for (const copy of replicas.filter((one) => isDiskful(one) && counts(one))) {
-    if (copy.phase !== 'Ready' || !isOnline(state, copy.node)) continue
+  const copies = dataReplicas(volume).filter(counts)
+  const ready = copies.filter((one) => one.phase === 'Ready' && isOnline(state, one.node))
+
+  // If none is Ready, the node will use whichever returns first.
+  for (const copy of ready.length > 0 ? ready : copies.filter(hasSynced)) {
     const [newer] = obstaclesToUse(state, volume, copy).filter(counts)
     if (!newer) continue
     const { name } = volume.meta

@@ -62,7 +62,8 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   if (!isShared && !command.force) requireKnownWriters(state, volume, node)
   const silenced = isShared ? [] : requireUnused(state, volume, command)
   if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
-  const usable = withUsableReplica(draft, withoutUnrecordedWriter(volume), command, silenced)
+  const accepted = command.force ? withoutUnrecordedWriter(volume) : volume
+  const usable = withUsableReplica(draft, accepted, command, silenced)
   const expiresAt = isShared ? { expiresAt: stamp.now + sharedMs } : {}
   const granted: Attachment = overridesQuorum
     ? { node, attachedAt: stamp.now, overridesQuorum }

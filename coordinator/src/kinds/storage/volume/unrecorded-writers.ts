@@ -9,13 +9,14 @@ import { dataReplicas } from '../replica/preconditions.ts'
 import { isConfirmedOff } from '../replica/unreachable-node.ts'
 import { withStatus } from '../replica/volume-record.ts'
 
-const UNRECORDED_WRITER = 'UnrecordedWriter'
+/** The type of a condition, which ends with the node's name. */
+const UNRECORDED_WRITER = 'UnrecordedWriter.'
 
 /** Marks a volume that a node without a recorded replica may have written, or may still write. */
 export function withUnrecordedWriter(volume: Volume, node: string, now: number): Volume {
   const message = `${node} got a replica after the restored backup, and may have newer writes`
   const condition = {
-    type: UNRECORDED_WRITER,
+    type: UNRECORDED_WRITER + node,
     status: 'True',
     reason: 'Restored',
     message,
@@ -24,15 +25,22 @@ export function withUnrecordedWriter(volume: Volume, node: string, now: number):
   return withStatus(volume, { conditions: setCondition(volume.status.conditions, condition, now) })
 }
 
-/** The volume once its writer is known again. */
-export function withoutUnrecordedWriter(volume: Volume): Volume {
-  const conditions = volume.status.conditions.filter(({ type }) => type !== UNRECORDED_WRITER)
+/** Whether the volume has that mark. */
+export function hasUnrecordedWriter({ status }: Volume): boolean {
+  return status.conditions.some(({ type }) => type.startsWith(UNRECORDED_WRITER))
+}
+
+/** The volume without the mark of one node, or of all. */
+export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
+  const conditions = volume.status.conditions.filter(({ type }) =>
+    node ? type !== UNRECORDED_WRITER + node : !type.startsWith(UNRECORDED_WRITER),
+  )
   return withStatus(volume, { conditions })
 }
 
 /** Raises FAILED_PRECONDITION if a node may be writing without the record showing it. */
 export function requireKnownWriters(state: StateView, volume: Volume, node: string): void {
-  const found = volume.status.conditions.find(({ type }) => type === UNRECORDED_WRITER)
+  const found = volume.status.conditions.find(({ type }) => type.startsWith(UNRECORDED_WRITER))
   if (found) {
     refuseVolumeInUse(
       volume,
