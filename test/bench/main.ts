@@ -36,6 +36,7 @@ const USUAL = [
   'backups',
   'sparse-restore',
   'apps',
+  'oversized',
   'lists',
   'quotas',
   'noisy-tenant',

@@ -32,6 +32,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   networks: async () => (await import('./networks.ts')).benchNetworks,
   'noisy-tenant': async () => (await import('./noisy-tenant.ts')).benchNoisyTenant,
   orders: async () => (await import('./kubernetes-apps.ts')).benchOrders,
+  oversized: async () => (await import('./oversized.ts')).benchOversized,
   quotas: async () => (await import('./tenants.ts')).benchQuotas,
   restart: async () => (await import('./kubernetes-restart.ts')).benchRestart,
   store: async () => (await import('./volumes.ts')).benchStore,
