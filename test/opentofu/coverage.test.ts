@@ -1,4 +1,5 @@
 /** Runs in the first tier, without Go or OpenTofu. */
+import { RESOURCE_NOUNS } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { readText } from '../docs/markdown.ts'
 import { appliedKinds } from './kinds.ts'
@@ -6,11 +7,12 @@ import { appliedKinds } from './kinds.ts'
 it('the provider, its test and its page have every kind that apply has', async () => {
   const kinds = await appliedKinds()
   const source = readText('deploy/opentofu/internal/provider/kinds.go')
-  const listed = [...source.matchAll(/message: +"(\w+)",\s+noun: +"([\w-]+)"/g)]
-  expect(listed.map(([, message, noun]) => `${message} ${noun}`).sort()).toEqual(
-    kinds.map(({ message, noun }) => `${message} ${noun}`).sort(),
+  const listed = [...source.matchAll(/message: +"(\w+)"/g)]
+  expect(listed.map(([, message]) => message).sort()).toEqual(
+    kinds.map(({ message }) => message).sort(),
   )
-  for (const { type } of kinds) {
+  for (const { message, noun, type } of kinds) {
+    expect(RESOURCE_NOUNS).toHaveProperty(message, noun)
     expect(readText('test/opentofu/every-kind.tf')).toContain(`resource "${type}"`)
     expect(readText('docs/how-to/automation/opentofu.md')).toContain(`\`${type}\``)
   }

@@ -36,7 +36,7 @@ it('replaces a volume only for a new name or on request', async () => {
   await write(resource('volume', 'db', 'size_bytes = "1024MiB"'))
   await tofu.expectNoChanges()
   await write(resource('volume', 'db', 'size_bytes = "1MiB"'))
-  expect(await tofu.ok('plan')).toContain('Keelson would refuse this change now')
+  expect(await tofu.refused('plan')).toContain('cannot shrink')
   await write(resource('volume', 'renamed', 'size_bytes = "1GiB"'))
   expect(await tofu.ok('plan')).toContain('Replacing volume "/db" cannot be undone')
 

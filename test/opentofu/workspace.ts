@@ -20,6 +20,8 @@ export const REQUIRED_PROVIDERS = `terraform {
 export interface Workspace extends AsyncDisposable {
   /** Replaces the configuration. */
   write(configuration: string): Promise<void>
+  /** A command that may fail. */
+  run(line: string): Promise<Ran>
   /** The output of a command that has to succeed. */
   ok(line: string): Promise<string>
   /** The errors of a command that has to fail, without line wrapping. */
@@ -72,6 +74,7 @@ export async function createWorkspace(env: Record<string, string>): Promise<Work
       TF_INPUT: '0',
     })
   const workspace: Workspace = {
+    run,
     write: (configuration) => writeFile(path('main.tf'), configuration),
     async ok(line) {
       const { code, stderr, stdout } = await run(line)

@@ -57,10 +57,12 @@ func withSticky(fields []api.Field, written, stored api.Object) api.Object {
 
 func stickyValue(field api.Field, written, stored any) any {
 	isOmitted := written == nil || written == json.Number("0") || written == "0" ||
-		(written == "" && immutable.of(field))
+		(written == "" && api.IsImmutable(field))
 	switch {
 	case createOnly.of(field), isOmitted && sticky.of(field):
 		return stored
+	case written == nil && emptyByDefault.of(field):
+		return api.Object{}
 	case written == nil || !api.IsObject(field):
 		return written
 	case !field.IsList():
@@ -141,7 +143,7 @@ func (v versions) isChanged(name string) bool {
 func (v versions) changedPaths(fields []api.Field) (paths []string) {
 	for _, field := range fields {
 		name := field.TextName()
-		isDropped := weak.of(field) && !same(v.stored[name], v.wanted[name])
+		isDropped := hasWeakReference(field) && !same(v.stored[name], v.wanted[name])
 		if !(v.isChanged(name) || isDropped) || createOnly.of(field) {
 			continue
 		}
@@ -171,7 +173,7 @@ func (v versions) conflicts(fields []api.Field, prefix string) (found []conflict
 		name := field.TextName()
 		switch path := prefix + name; {
 		case !v.isChanged(name):
-		case immutable.of(field):
+		case api.IsImmutable(field):
 			found = append(found, conflict{path, v.stored[name]})
 		case isKeyed(field):
 			for i, item := range v.config.Objects(name) {

@@ -4,6 +4,7 @@ package provider
 
 import (
 	"context"
+	"slices"
 
 	"keelson.io/terraform-provider-keelson/internal/api"
 )
@@ -12,10 +13,12 @@ import (
 type kind struct {
 	// The protobuf message, which also names the methods and the Terraform type.
 	message string
-	// The kind in UpdateLabels and CheckSpec.
+	// The kind in UpdateLabels and CheckSpec. It comes from the message's options.
 	noun string
 	// What a deletion destroys. Such a kind is never replaced to change an immutable field.
 	holds string
+	// The only argument that changes the addresses in the status, if that has any.
+	addressedBy string
 
 	create func(request api.Object) call
 	update func(edit) []call
@@ -27,7 +30,6 @@ type kind struct {
 
 var volumes = &kind{
 	message: "Volume",
-	noun:    "volume",
 	holds:   "its data",
 	create:  createVolume,
 	update:  updateVolume,
@@ -36,34 +38,46 @@ var volumes = &kind{
 }
 
 var kinds = []*kind{
-	{message: "BackupTarget", noun: "backup-target", isReady: isScanned},
-	{message: "Bridge", noun: "bridge", isReady: hasReadyPhase},
-	{message: "FloatingIp", noun: "floating-ip", holds: "its address", observe: observeFloatingIP},
-	{message: "HardwareProfile", noun: "profile"},
-	{message: "Image", noun: "image", isReady: hasReadyPhase},
-	{message: "LoadBalancer", noun: "load-balancer"},
-	{message: "Network", noun: "network"},
-	{message: "Node", noun: "node", update: updateNode},
-	{message: "NotificationTarget", noun: "notification-target"},
-	{message: "Router", noun: "router"},
-	{message: "Schedule", noun: "schedule"},
-	{message: "SecurityGroup", noun: "security-group"},
-	{message: "Snapshot", noun: "snapshot", holds: "its data", isReady: hasReadyPhase},
-	{message: "SshKey", noun: "ssh-key"},
-	{message: "StorageClass", noun: "class"},
-	{message: "StoragePool", noun: "pool", holds: "its storage", isReady: hasReadyPhase},
-	{message: "Tenant", noun: "tenant"},
+	{message: "BackupTarget", isReady: isScanned},
+	{message: "Bridge", isReady: hasReadyPhase},
+	{message: "FloatingIp", holds: "its address", addressedBy: "network", observe: observeFloatingIP},
+	{message: "HardwareProfile"},
+	{message: "Image", isReady: hasReadyPhase},
+	{message: "LoadBalancer", addressedBy: "address"},
+	{message: "Network"},
+	{message: "Node", update: updateNode},
+	{message: "NotificationTarget"},
+	{message: "Router", addressedBy: "exit"},
+	{message: "Schedule"},
+	{message: "SecurityGroup"},
+	{message: "Snapshot", holds: "its data", isReady: hasReadyPhase},
+	{message: "SshKey"},
+	{message: "StorageClass"},
+	{message: "StoragePool", holds: "its storage", isReady: hasReadyPhase},
+	{message: "Tenant", create: createTenant},
 	{
-		message: "VirtualMachine",
-		noun:    "vm",
-		holds:   "each new_volume that does not have keep = true",
-		create:  createVM,
-		update:  updateVM,
-		observe: observeVM,
-		isReady: isVMReady,
+		message:     "VirtualMachine",
+		holds:       "each new_volume that does not have keep = true",
+		addressedBy: "interfaces",
+		create:      createVM,
+		update:      updateVM,
+		observe:     observeVM,
+		isReady:     isVMReady,
 	},
-	{message: "VmSnapshot", noun: "vm-snapshot", holds: "its data", isReady: hasReadyPhase},
+	{message: "VmSnapshot", holds: "its data", isReady: hasReadyPhase},
 	volumes,
+}
+
+func init() {
+	for _, k := range kinds {
+		k.noun = api.Noun(api.Message(k.message))
+	}
+}
+
+// createTenant adds the empty quota that the API requires.
+func createTenant(request api.Object) call {
+	spec := withSticky(api.Fields(api.Message("TenantSpec")), request.Object("spec"), nil)
+	return call{"CreateTenant", request.With(api.Object{"spec": spec})}
 }
 
 // observeFloatingIP lets a configuration name the address that was allocated.
@@ -72,57 +86,47 @@ func observeFloatingIP(_ context.Context, _ *cluster, item api.Object) error {
 	return nil
 }
 
+// hasWeakReference reports whether Keelson changes a field when a resource that it names is
+// deleted. If an apply replaces that resource, the unchanged field must be sent again.
+func hasWeakReference(field api.Field) bool {
+	return contains(field, api.IsWeakReference)
+}
+
+// contains reports whether a field, or one nested in it, passes a test.
+func contains(field api.Field, test func(api.Field) bool) bool {
+	isFound := func(nested api.Field) bool { return contains(nested, test) }
+	return test(field) || (api.IsObject(field) && slices.ContainsFunc(api.Fields(field.Message()), isFound))
+}
+
+// trait is how the provider treats an argument.
 type trait int
 
 const (
-	// No method changes the field.
-	immutable trait = 1 << iota
 	// Omitting the field keeps the stored value, which is often one that the cluster chose.
-	sticky
+	sticky trait = 1 << iota
 	// The field is sent at creation, and never compared.
 	createOnly
-	// Keelson drops a reference from the field when its target is deleted. If an apply replaces the
-	// target, the reference must be sent again although the configuration is the same.
-	weak
+	// The API requires the message, so omitting it sends an empty one.
+	emptyByDefault
 )
 
 // traits is keyed by message and field. "*" stands for the fields that are not listed.
 var traits = map[string]map[string]trait{
-	"BridgeSpec":    {"node": immutable},
-	"CloudInit":     {"install_guest_agent": sticky, "login_user": sticky, "ssh_keys": sticky},
-	"ComputeDemand": {"cpu_model": sticky, "memory_bytes": sticky, "vcpus": sticky},
-	"FloatingIpSpec": {
-		"address":         immutable | sticky,
-		"network":         immutable,
-		"virtual_machine": weak,
-	},
-	"ImageSpec":        {"*": immutable, "max_size_bytes": immutable | sticky},
-	"LoadBalancerSpec": {"network": immutable, "router": immutable},
-	"NetworkSpec": {
-		"kind":             immutable,
-		"physical_network": immutable,
-		"vlan_id":          immutable,
-		"vni":              immutable,
-	},
-	"NewVolume":       {"name": immutable | sticky},
+	"CloudInit":       {"install_guest_agent": sticky, "login_user": sticky, "ssh_keys": sticky},
+	"ComputeDemand":   {"cpu_model": sticky, "memory_bytes": sticky, "vcpus": sticky},
+	"FloatingIpSpec":  {"address": sticky},
+	"ImageSpec":       {"max_size_bytes": sticky},
+	"NewVolume":       {"name": sticky},
 	"NodeSpec":        {"*": sticky},
-	"RouterExit":      {"floating_addresses": weak},
-	"RouterSpec":      {"exit": weak},
-	"ScheduleSpec":    {"action": immutable},
-	"SnapshotSpec":    {"*": immutable},
-	"StoragePoolSpec": {"*": immutable | sticky, "cordoned": createOnly, "wipe": createOnly},
+	"StoragePoolSpec": {"*": sticky, "cordoned": createOnly, "wipe": createOnly},
+	"TenantSpec":      {"quota": emptyByDefault},
 	"VirtualMachineSpec": {
 		"cloud_init":          sticky,
 		"compute":             sticky,
 		"deletion_protection": sticky,
 		"interfaces":          sticky,
 	},
-	"VmSnapshotSpec": {"*": immutable},
-	"VolumeSpec": {
-		"*":                   immutable | sticky,
-		"deletion_protection": sticky,
-		"size_bytes":          sticky,
-	},
+	"VolumeSpec": {"*": sticky},
 }
 
 func (t trait) of(field api.Field) bool {

@@ -20,7 +20,11 @@ func TestEverySpecFieldIsUpdatableOrImmutable(t *testing.T) {
 	for _, k := range kinds {
 		for _, field := range k.specFields() {
 			isUpdatable := k.update != nil || api.Accepts("Update"+k.message, "update_mask")
-			if !isUpdatable && !(immutable | createOnly).of(field) {
+			if k == volumes {
+				changed := api.Object{field.TextName(): true}
+				isUpdatable = len(k.update(edit{versions: versions{config: changed, wanted: changed}})) > 0
+			}
+			if !isUpdatable && !api.IsImmutable(field) && !createOnly.of(field) {
 				t.Errorf("no method changes %s", field.FullName())
 			}
 		}

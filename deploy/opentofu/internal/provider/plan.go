@@ -1,4 +1,4 @@
-// Plans creations, updates and replacements, and previews them with dry runs.
+// Plans creations, updates and replacements.
 
 package provider
 
@@ -32,10 +32,15 @@ func (r managed) ModifyPlan(
 	if plan["tenant"] == nil {
 		plan["tenant"] = prior["tenant"]
 	}
-	if r.planRename(prior, plan, resp) {
+	summary := r.cannot("change", prior)
+	if report(&resp.Diagnostics, summary, r.refuseUnknown(prior, plan)) {
 		return
 	}
-	report(&resp.Diagnostics, r.cannot("change", prior), r.planUpdate(ctx, prior, plan, resp))
+	if r.planRename(prior, plan, resp) {
+		report(&resp.Diagnostics, summary, r.previewReplacement(ctx, prior, plan, resp))
+		return
+	}
+	report(&resp.Diagnostics, summary, r.planUpdate(ctx, prior, plan, resp))
 }
 
 func (r managed) planCreate(
@@ -44,6 +49,11 @@ func (r managed) planCreate(
 	if !hasUnknown(plan) && !r.isAdopted() && r.cluster.client != nil {
 		r.preview(ctx, resp, r.createCall(plan))
 	}
+	if r.cluster.client != nil && !resp.Diagnostics.HasError() {
+		report(&resp.Diagnostics, r.cannot("create", plan), r.previewNamesake(ctx, plan, resp))
+	}
+	r.cluster.planned.Store(plan.Text("name"), true)
+
 	open := api.Object{"id": unknown{}, "uid": unknown{}, "tenant": unknown{}, "status": unknown{}}
 	assign(&resp.Plan.Raw, withOutputs(plan, open))
 }
@@ -86,16 +96,23 @@ func (r managed) planUpdate(
 		for _, field := range r.specFields() {
 			plan[field.TextName()] = change.planned(field)
 		}
-		if len(resp.RequiresReplace) == 0 && !hasUnknown(plan) {
+		if len(resp.RequiresReplace) == 0 {
 			calls = append(calls, r.specCalls(change)...)
 		}
 	}
-	if !hasUnknown(plan) {
-		r.preview(ctx, resp, calls...)
+
+	for _, one := range calls {
+		// A spec of configured and stored values may be invalid although the final one is not.
+		isPartial := one.method == "Update"+r.message && hasUnknown(r.specIn(config))
+		if !isPartial && !hasUnknown(one.request) {
+			r.preview(ctx, resp, one)
+		}
 	}
+
 	typ := resp.Plan.Raw.Type()
 	if len(calls) > 0 || !toTerraform(typ, plan).Equal(toTerraform(typ, prior)) {
-		plan["status"] = unknown{}
+		plan["status"] = r.plannedStatus(prior, plan)
+		r.cluster.planned.Store(plan.Text("name"), true)
 	}
 	assign(&resp.Plan.Raw, plan)
 	return nil
@@ -107,7 +124,7 @@ func (r managed) planReplacement(change edit, resp *resource.ModifyPlanResponse)
 	if r.holds == "" {
 		for _, field := range r.specFields() {
 			name := field.TextName()
-			if immutable.of(field) && (change.isChanged(name) || hasUnknown(change.config[name])) {
+			if api.IsImmutable(field) && (change.isChanged(name) || hasUnknown(change.config[name])) {
 				resp.RequiresReplace.Append(path.Root(name))
 			}
 		}
@@ -123,19 +140,4 @@ func (r managed) planReplacement(change edit, resp *resource.ModifyPlanResponse)
 	}
 	return fmt.Errorf("%s\nSet the current value in the configuration. To replace the %s, "+
 		`which deletes %s, run "tofu taint" first.`, problems, r.noun, r.holds)
-}
-
-// preview reports refusals as warnings, because the plan's other changes can resolve them.
-func (r managed) preview(ctx context.Context, resp *resource.ModifyPlanResponse, calls ...call) {
-	for _, one := range calls {
-		switch _, err := r.cluster.dryRun(ctx, one); {
-		// A new dependency is not found yet, and a replaced resource still exists.
-		case err == nil, api.HasCode(err, codes.NotFound, codes.AlreadyExists):
-		case api.IsUnanswered(err), api.HasCode(err, codes.Unauthenticated):
-			report(&resp.Diagnostics, "Cannot call Keelson", err)
-		default:
-			resp.Diagnostics.AddWarning("Keelson would refuse this change now",
-				err.Error()+"\n\nThe apply will fail unless an earlier change resolves this.")
-		}
-	}
 }

@@ -32,6 +32,8 @@ type cluster struct {
 	timeout time.Duration
 	// The IDs that this run has created.
 	created sync.Map
+	// The names, without tenant or node, whose creation or change this run has planned so far.
+	planned sync.Map
 }
 
 // call is an API request that has not been sent yet.

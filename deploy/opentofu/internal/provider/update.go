@@ -61,7 +61,7 @@ func (r managed) Update(
 // mayDiffer reports whether a configuration needs to be compared with the stored spec.
 func (k *kind) mayDiffer(prior, config api.Object) bool {
 	return !reflect.DeepEqual(k.specIn(prior), k.specIn(config)) ||
-		slices.ContainsFunc(k.specFields(), weak.of)
+		slices.ContainsFunc(k.specFields(), hasWeakReference)
 }
 
 func (s service) updateSpec(ctx context.Context, prior, plan api.Object) (err error) {
@@ -77,18 +77,13 @@ func (s service) updateSpec(ctx context.Context, prior, plan api.Object) (err er
 	return err
 }
 
-// compare reads the item and normalizes the configuration. Unknown arguments count as unchanged.
+// compare reads the item and normalizes the configuration. Unknown values count as unchanged.
 func (s service) compare(ctx context.Context, prior, config api.Object) (edit, error) {
 	item, err := s.require(ctx, prior)
 	if err != nil {
 		return edit{}, err
 	}
-	known := s.specIn(config)
-	for name, value := range known {
-		if hasUnknown(value) {
-			known[name] = item[name]
-		}
-	}
+	known := knownPart(s.specFields(), config, item)
 	wanted, err := s.normalize(ctx, known, item)
 	all := versions{prior: prior, config: config, stored: item, wanted: wanted}
 	return edit{all, withSticky(s.specFields(), known, item), all.changedPaths(s.specFields())}, err

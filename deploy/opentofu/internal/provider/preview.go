@@ -1,0 +1,129 @@
+// Dry-runs planned changes, so that refusals appear before the apply.
+
+package provider
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"google.golang.org/grpc/codes"
+
+	"keelson.io/terraform-provider-keelson/internal/api"
+)
+
+// preview dry-runs calls. A refusal is only a warning if the plan's other changes can resolve it.
+func (r managed) preview(ctx context.Context, resp *resource.ModifyPlanResponse, calls ...call) {
+	for _, one := range calls {
+		_, err := r.cluster.dryRun(ctx, one)
+		// Other kinds also depend on resources that they do not name, such as a default target.
+		isIndependent := r.holds != "" && !r.cluster.namesPlanned(one.request)
+		isInvalid := api.HasCode(err, codes.InvalidArgument) && !api.HasReason(err, "ambiguous")
+
+		switch {
+		// A replaced resource still exists, and a new dependency is not found yet.
+		case err == nil, api.HasCode(err, codes.AlreadyExists):
+		case api.HasCode(err, codes.NotFound) && !isIndependent:
+		case api.IsUnanswered(err), api.HasCode(err, codes.Unauthenticated):
+			report(&resp.Diagnostics, "Cannot call Keelson", err)
+		case isInvalid && isIndependent, api.HasReason(err, "protected"):
+			report(&resp.Diagnostics, "Keelson would refuse this change", err)
+		default:
+			resp.Diagnostics.AddWarning("Keelson would refuse this change now",
+				err.Error()+"\n\nThe apply will fail unless an earlier change resolves this.")
+		}
+	}
+}
+
+// namesPlanned reports whether a request may refer to a resource that this plan creates or
+// changes. A resource is planned after all that it depends on.
+func (c *cluster) namesPlanned(value any) bool {
+	switch value := value.(type) {
+	case string:
+		_, isPlanned := c.planned.Load(localName(value))
+		return isPlanned && value != ""
+	case []any:
+		return slices.ContainsFunc(value, c.namesPlanned)
+	case api.Object:
+		for field, nested := range value {
+			if field != "name" && field != "labels" && c.namesPlanned(nested) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// previewReplacement checks that an existing resource can make way for the planned one.
+func (r managed) previewReplacement(
+	ctx context.Context, old, plan api.Object, resp *resource.ModifyPlanResponse,
+) error {
+	if r.isAdopted() || r.cluster.client == nil {
+		return nil
+	}
+	item, err := r.find(ctx, old)
+	if item == nil || err != nil {
+		return err
+	}
+
+	r.preview(ctx, resp, call{"Delete" + r.message, requestFor(item, nil)})
+	return refuseKeptVolumes(item, plan)
+}
+
+// previewNamesake handles "taint" and -replace, which reach a provider as a creation.
+func (r managed) previewNamesake(
+	ctx context.Context, plan api.Object, resp *resource.ModifyPlanResponse,
+) error {
+	isTenantOwned := api.Accepts("Create"+r.message, "tenant")
+	if !isTenantOwned || hasUnknown(plan["name"]) || hasUnknown(plan["tenant"]) {
+		return nil
+	}
+
+	tenant := plan.Text("tenant")
+	if tenant == "" {
+		identity, err := r.cluster.call(ctx, "GetIdentity", api.Object{})
+		if err != nil {
+			return err
+		}
+		tenant = identity.Text("tenant")
+	}
+
+	namesake := api.Object{"id": tenant + "/" + plan.Text("name")}
+	return r.previewReplacement(ctx, namesake, plan.With(api.Object{"tenant": tenant}), resp)
+}
+
+// refuseKeptVolumes fails if a new VM would create a volume that the old one leaves behind.
+func refuseKeptVolumes(old, plan api.Object) error {
+	if plan["tenant"] != old["tenant"] {
+		return nil
+	}
+
+	for _, disk := range plan.Objects("disks") {
+		if disk["new_volume"] == nil {
+			continue
+		}
+		name := localName(disk.Object("new_volume").Text("name"))
+		if name == "" {
+			name = plan.Text("name") + "-" + disk.Text("name")
+		}
+
+		if slices.Contains(keptVolumes(old), name) {
+			return fmt.Errorf("volume %q outlives the old VM, so the new one cannot create it.\n\n"+
+				"To attach it to the new VM, write volume = %q in place of the new_volume of disk %q.",
+				name, name, disk["name"])
+		}
+	}
+	return nil
+}
+
+func keptVolumes(vm api.Object) (names []string) {
+	for _, disk := range vm.Objects("disks") {
+		if source := disk.Object("new_volume"); source == nil {
+			names = append(names, localName(disk.Text("volume")))
+		} else if source["keep"] == true {
+			names = append(names, localName(source.Text("name")))
+		}
+	}
+	return names
+}
