@@ -13,6 +13,8 @@ export interface LocalVolumeAccess {
   readonly isUsable: boolean
   /** Its DRBD resource is up on this node, but is not promoted or is about to be demoted. */
   readonly isSecondary?: boolean
+  /** The cluster has replaced this node's data replica, which is deleted once it is closed. */
+  readonly isReplaced?: boolean
   /** It accepts writes only with DRBD quorum. */
   readonly needsQuorum?: boolean
   readonly sizeBytes: number

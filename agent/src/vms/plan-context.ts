@@ -21,6 +21,8 @@ export interface RunPermission {
   readonly volume: string
   /** One of its volumes that is Secondary on this node. */
   readonly secondary?: string | undefined
+  /** One of its volumes whose replica on this node has been replaced. */
+  readonly replaced?: string | undefined
   /** Its volumes that need quorum, and since when the node is Primary with quorum on them all. */
   readonly quorumVolumes?: readonly string[]
   readonly heldSince?: number | undefined

@@ -154,6 +154,11 @@ function planRun(
   const isNoted = notes.startedAt !== undefined && notes.bootId === bootId && !notes.ended
   const wasAsked = notes.asked && now >= notes.asked.firstAt + wanted.stopSeconds * 1_000
   if (!isNoted || wasAsked) return { ...running, step: { type: 'NoteStart' } }
+  // The node was outvoted, and returned before it self-fenced. Quorum no longer protects the guest.
+  if (seen.disks.some(({ device }) => basename(device) === situation.right?.replaced)) {
+    const why = 'powered off, because a replica was replaced while its node was unreachable'
+    return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
+  }
   const { power } = seen
   if (power.is === 'Paused' && power.by === 'Person')
     return pending('Running', 'paused outside Keelson')

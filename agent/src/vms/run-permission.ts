@@ -27,7 +27,8 @@ export interface RunPermissions {
   quorumVolumesOf(uid: string): readonly string[]
 }
 
-interface Known extends Pick<RunPermission, 'consent' | 'heldSince' | 'secondary' | 'volume'> {
+interface Known
+  extends Pick<RunPermission, 'consent' | 'heldSince' | 'replaced' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
   readonly quorumVolumes: readonly string[]
   /** Differs when one of them stands otherwise. */
@@ -69,6 +70,7 @@ export function createRunPermissions(
       consent,
       heldSince: isHeld ? (before?.heldSince ?? clock.now()) : undefined,
       volume: saying(consent) ?? '',
+      replaced: volumes.find((name) => all.get(name)?.isReplaced),
       secondary: volumes.find((name) => all.get(name)?.isSecondary),
       volumes,
       quorumVolumes,

@@ -204,3 +204,35 @@ it('demotes a replaced primary although the only current replica has no quorum',
     reconnect()
     await until(() => host(old).replicated.list()[0]?.role === 'Secondary')
   }))
+
+it.each([2, 3])(
+  'keeps the writes of a primary that returns as one of %d replicas is rebuilt',
+  (count) =>
+    runScenario(
+      { nodes: 4 },
+      async ({ createVm, faults, isWriting, run, state, until, wait, world }) => {
+        const home = await createVm('web', count)
+        const volume = () => state().volumes.get('web-root')!.status
+        const isRetiring = () => volume().replicas.some(({ phase }) => phase === 'Deleting')
+        faults.cutControl(home)
+        const reconnect = faults.cutReplication(home)
+        await wait(9_000)
+        await run('MoveReplica', { volume: 'web-root', fromNode: home, toNode: '', toPool: '' })
+
+        // The old primary regains quorum before its peers hear of its removal.
+        await until(isRetiring, 1)
+        const starts = world.hosts
+          .filter(({ name }) => name !== home)
+          .map(({ name }) => faults.killAgent(name))
+        reconnect()
+        await until(() => isWriting('web'))
+        for (const start of starts) start()
+        await wait(10_000)
+
+        faults.repair()
+        await until(() => !isRetiring() && volume().phase === 'Ready')
+        await wait(5_000)
+        await until(() => isWriting('web'))
+      },
+    ),
+)

@@ -1,6 +1,8 @@
-/** Decides when promoting or demoting a DRBD resource needs `--force`. Pure. */
+/** Decides when a role change needs `--force`, and when a peer's role blocks a change. Pure. */
+
+import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
-import type { KernelResource } from './kernel/index.ts'
+import { type KernelResource, ONLY_PEER } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 import type { DrbdProfile } from './versions.ts'
 
@@ -40,4 +42,18 @@ export function acceptsOutdatedData(situation: RoleSituation): boolean {
   const { config, kernel } = situation
   const isOrdered = config.replication.useOldData || overridesQuorum(situation)
   return isOrdered && kernel?.device?.disk === 'Outdated'
+}
+
+/**
+ * Whether the new configuration would cut off a connected primary that has a disk. It has returned
+ * since the coordinator replaced it, and would go on writing alone to a doomed replica.
+ */
+export function dropsWriter({ config, kernel, record }: RoleSituation): boolean {
+  const kept = config.replication.peers.map(({ node }) => node)
+  const dropped = record?.peers.filter(({ node }) => !kept.includes(node)) ?? []
+
+  return dropped.some(({ nodeId }) => {
+    const peer = kernel?.peers.find((one) => one.name === ONLY_PEER || one.nodeId === nodeId)
+    return peer?.role === 'Primary' && peer.disk === 'UpToDate' && isLinked(peer)
+  })
 }

@@ -11,7 +11,12 @@ import {
   type KernelResource,
   ONLY_PEER,
 } from './kernel/index.ts'
-import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
+import {
+  acceptsOutdatedData,
+  dropsWriter,
+  needsForcedDemotion,
+  overridesQuorum,
+} from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { connectedPeers } from './render.ts'
 import type { DrbdProfile } from './versions.ts'
@@ -64,6 +69,7 @@ export function planResourceStep(situation: ResourcePlanInput): PendingResourceS
   if (config.replication.parked)
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
   if (isOverstay(situation)) return findWrongRole(situation) ?? findYield(situation)
+  if (dropsWriter(situation)) return findWrongRole(situation)
   // Reconfiguring waits for I/O, which an isolated primary never completes.
   const demotion = needsForcedDemotion(situation) ? findWrongRole(situation) : undefined
   return (

@@ -32,8 +32,9 @@ export function volumeAccessByName(
   )
 
   // A replica that was replaced while this node was away is stale, but can still be Primary.
-  for (const { drbdNodeId, volume } of desired?.replicas ?? []) {
-    if (drbdNodeId !== undefined && !access.has(volume)) access.set(volume, BEING_REMOVED)
+  for (const { drbdNodeId, role, volume } of desired?.replicas ?? []) {
+    if (drbdNodeId === undefined || access.has(volume)) continue
+    access.set(volume, { ...BEING_REMOVED, isReplaced: role === 'Diskful' })
   }
   return access
 }
