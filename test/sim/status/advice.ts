@@ -8,9 +8,10 @@ import type { Run } from '../overlapping/run.ts'
 import { request } from '../request.ts'
 import { readStatus } from './status.ts'
 
-const COMMAND = /keelson ([^;,"]+)/g
+const COMMAND = /keelson ([^;,")]+)/g
 const READS = /^\S+ (\S+ )?(show|list|status|plan|hardware)\b|--dry-run$/
 const DISCARDS = /^volume (attach .* --force|resolve .* --discard \S+)$/
+const NAMES_LOSS = / discard|lost for good|may lack recent writes/
 
 type Action = (run: Run, first: string, second: string) => unknown
 
@@ -42,7 +43,7 @@ export async function followAdvice(run: Run): Promise<void> {
   for (const { command, effect, reason } of readStatus(world)?.findings ?? []) {
     for (const [, line = ''] of `${command}; ${effect}`.matchAll(COMMAND)) {
       // A last resort has to name its price, and must not be the finding's own command.
-      const isLastResort = DISCARDS.test(line) && / discard/.test(effect) && !command.includes(line)
+      const isLastResort = DISCARDS.test(line) && NAMES_LOSS.test(effect) && !command.includes(line)
       if (READS.test(line) || isLastResort) continue
 
       const [pattern, action] = ACTIONS.find(([one]) => one.test(line)) ?? []
