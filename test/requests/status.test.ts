@@ -64,6 +64,21 @@ it('traces the loss of the only replica to its node, and does not call it surviv
   ])
 })
 
+it.each([
+  [8, ['n0', 'n1'], true],
+  [9, ['n0', 'n1', 'n2'], false],
+] as const)(
+  'warns of the cost of manual fencing only without quorum: DRBD %i',
+  async (drbd, nodes, warns) => {
+    await using cluster = await startCluster({ drbd })
+    await createVm(cluster, volumeOn(...nodes))
+    await powerOff(cluster, 0)
+
+    const [offline] = await cluster.findings()
+    expect(offline!.effect.includes('discards those writes')).toBe(warns)
+  },
+)
+
 it('takes Ready from a VM while its disk is frozen', async () => {
   await using cluster = await startCluster()
   await createVm(cluster, volumeOn('n0', 'n1', 'n2'))

@@ -1,6 +1,6 @@
 /**
  * Follows every command in the findings. They are sent without the consent that excuses a loss, so
- * the safety checks report any write that the advice costs.
+ * the safety checks report any loss that the findings did not announce.
  */
 import type { Command, CommandFields } from '@keelson/coordinator/kinds'
 import { ACTOR } from '../admin.ts'
@@ -67,7 +67,12 @@ async function send<T extends Command['type']>(
 /** The advice applies only to a node that is off, so the administrator makes sure of that. */
 async function confirmOff(run: Run, node: string): Promise<void> {
   run.faults.powerOff(node)
-  await send(run, 'ConfirmNodeOff', { node, why: 'its power was cut' })
+  const fields = { node, why: 'its power was cut' }
+
+  // Only an administrator who was warned has consented to the loss.
+  const offline = readStatus(run.world)?.findings.find(({ reason }) => reason === 'HostOffline')
+  if (NAMES_LOSS.test(offline?.effect ?? '')) await run.admin.send('ConfirmNodeOff', fields)
+  else await send(run, 'ConfirmNodeOff', fields)
 }
 
 async function deleteIfDestroyed(run: Run, node: string): Promise<void> {

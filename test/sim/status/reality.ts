@@ -1,6 +1,6 @@
 /** What works, according to the simulated kernels and guests. */
-import { contentUidOf, storageNameOf, type Volume } from '@keelson/shared/model'
-import { findDevice } from '../devices.ts'
+import { contentUidOf, isDiskful, storageNameOf, type Volume } from '@keelson/shared/model'
+import { findDevice, volumesOn } from '../devices.ts'
 import type { SimulatedHost } from '../host.ts'
 import type { Run } from '../overlapping/run.ts'
 
@@ -30,7 +30,12 @@ export function isHealthy(run: Run, subject: string): boolean {
     case 'volume': {
       const volume = run.world.state()!.volumes.get(name)!
       const nodes = volume.status.replicas.map(({ node }) => node)
-      return nodes.every(isSound) && !isUnavailable(run, volume) && isConnected(run, volume)
+      return (
+        nodes.every(isSound) &&
+        hasEveryCopy(run, volume) &&
+        !isUnavailable(run, volume) &&
+        isConnected(run, volume)
+      )
     }
     default:
       return false
@@ -39,6 +44,13 @@ export function isHealthy(run: Run, subject: string): boolean {
 
 function isSoundHost(host: SimulatedHost): boolean {
   return host.isConnected() && host.diskFaults === 0 && !host.isPoolFull
+}
+
+/** After a restore of the cluster state, the data may be elsewhere than its record says. */
+function hasEveryCopy({ host }: Run, volume: Volume): boolean {
+  return volume.status.replicas
+    .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
+    .every(({ node }) => volumesOn(host(node)).some(({ uid }) => uid === contentUidOf(volume)))
 }
 
 function isConnected({ world }: Run, volume: Volume): boolean {

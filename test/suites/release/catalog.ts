@@ -21,6 +21,7 @@ const LONG_RUNS: readonly Step[] = [
     tests: ['coordinator/src/kinds/cluster/operation/node-loss.test.ts'],
     isVitest: true,
   },
+  longRun('status-simulation', 'make sim MIX=status SEEDS=300'),
   longRun('torture', 'node test/torture/main.ts --rounds 200 --seed 1'),
   longRun('chaos', 'node test/chaos/main.ts --minutes 10 --seed 1'),
   longRun('csi-chaos', 'node test/kubernetes/torture.ts --rounds 200 --seed 1'),

@@ -1,6 +1,7 @@
 /** Reports nodes that have hardware faults or deviate from their hardware profile. */
 
 import { CONFORMANT, type Node, plural, SOUND_CONDITION } from '@keelson/shared/model'
+import { volumesAtRiskOn } from '../../kinds/index.ts'
 import {
   replicationAddressProblem,
   replicationPeerNodes,
@@ -114,13 +115,21 @@ export function effectOfOffline(state: StateView, cases: readonly FindingCase[])
   return effect
 }
 
-function onNodes({ nodeIndex }: StateView, cases: readonly FindingCase[]): string {
+function onNodes(state: StateView, cases: readonly FindingCase[]): string {
+  const { nodeIndex } = state
+  const atRisk = new Set<string>()
   const volumes = new Set<string>()
   let vmCount = 0
   for (const { subject } of cases) {
     const node = subject.slice(subject.indexOf('/') + 1)
     for (const id of nodeIndex.volumesOn(node)) volumes.add(id)
+    for (const id of volumesAtRiskOn(state, node)) atRisk.add(id)
     vmCount += nodeIndex.vmsOn(node).size
   }
-  return `${plural(volumes.size, 'volume')} and ${plural(vmCount, 'VM')} are affected`
+
+  const affected = `${plural(volumes.size, 'volume')} and ${plural(vmCount, 'VM')} are affected`
+  if (atRisk.size === 0) return affected
+
+  // Several consequences of this finding suggest the confirmation, so its price is stated here.
+  return `${affected}; a node that is only partitioned can still write to ${plural(atRisk.size, 'volume')} without quorum, and "node confirm-off" discards those writes`
 }

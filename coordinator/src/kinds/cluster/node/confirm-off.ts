@@ -3,8 +3,8 @@
  * and still writing, so its volumes cannot be used elsewhere. The confirmation ends when the agent
  * reconnects.
  */
-import type { Node } from '@keelson/shared/model'
-import { createDraft, type StateView } from '../../../state/index.ts'
+import { isDiskful, type Node } from '@keelson/shared/model'
+import { createDraft, needsQuorum, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision, ReleasedWorkloads } from '../../common/command.ts'
 import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
@@ -50,6 +50,19 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
     )
   }
   refuseStillReplicating(state, name)
+}
+
+/** The volumes that a partitioned node can write to alone. A failover discards those writes. */
+export function volumesAtRiskOn(state: StateView, node: string): readonly string[] {
+  if (currentOffConfirmation(state.nodes.get(node))) return []
+
+  return [...state.nodeIndex.volumesOn(node)].filter((name) => {
+    const volume = state.volumes.get(name)!
+    const { isQuorumUntrusted, replicas } = volume.status
+    if (!isUsedOn(volume, node) || replicas.filter(isDiskful).length < 2) return false
+
+    return isQuorumUntrusted || !needsQuorum(state, volume)
+  })
 }
 
 /** What a confirmation that the node is off would release. */
