@@ -1,4 +1,5 @@
 /** The delays, causes and urgency of findings, and failure tolerance during an outage. */
+import { RACK_LABEL } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { collectFindings, locateControlPlane } from '../../coordinator/src/api/index.ts'
 import { failureTolerance } from '../../coordinator/src/kinds/index.ts'
@@ -54,6 +55,10 @@ it('traces the loss of the only replica to its node, and does not call it surviv
   expect(failureTolerance(state, locateControlPlane(state, {}))).toMatchObject({
     data: stops,
     vms: stops,
+  })
+  const guarantees = [{ failureDomain: RACK_LABEL }]
+  expect(await cluster.call('VerifyGuarantees', { guarantees })).toMatchObject({
+    checks: expect.arrayContaining([expect.objectContaining({ unprotectedCount: 1 })]),
   })
 
   await cluster.wait(60)

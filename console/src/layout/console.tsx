@@ -44,7 +44,9 @@ function SignedIn() {
   const seen = PAGES.filter(({ needs }) => who?.methods.includes(needs))
   // Signing in leads to the overview, which a tenant may not see.
   const page = known && known.name !== 'overview' ? known : seen[0]
-  const urgent = (status?.findings ?? []).filter(({ urgency }) => urgency === 'Now').length
+  const urgent = (status?.findings ?? []).filter(
+    ({ causedBy, urgency }) => urgency === 'Now' && !causedBy,
+  ).length
   const title = [address.path[1], page?.title].filter(Boolean).join(' · ')
   useEffect(() => {
     document.title = `${urgent > 0 ? `(${urgent}) ` : ''}${title} · Keelson`

@@ -11,7 +11,7 @@ import type { Tone } from '../status-labels.ts'
 type Mark = readonly [number: number, tone: Tone, what: string]
 
 function marksOf({ counts, findings = [] }: ClusterStatus): Readonly<Record<string, Mark>> {
-  const urgent = findings.filter(({ urgency }) => urgency === 'Now').length
+  const urgent = findings.filter(({ causedBy, urgency }) => urgency === 'Now' && !causedBy).length
   const short = (counts['volumes.degraded'] ?? 0) + (counts['volumes.failed'] ?? 0)
   return {
     overview: [urgent, 'bad', 'urgent'],

@@ -96,7 +96,7 @@ function Needed({ of: { cause, consequences } }: { readonly of: RootCause<Findin
       {consequences.map((one) => (
         <p class="effect" key={one.reason}>
           <FindingLink of={one} kind="consequence" />
-          {one.count === 1 && one.effect !== '' && `: ${one.effect}`}
+          {one.effect !== '' && `: ${one.effect}`}
         </p>
       ))}
     </article>

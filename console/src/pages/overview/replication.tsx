@@ -12,11 +12,16 @@ export function ReplicationHealth() {
   const resyncs = copying?.resyncs ?? []
   const counts = value?.counts ?? {}
   const all = counts.volumes ?? 0
+  const failed = counts['volumes.failed'] ?? 0
+  const degraded = counts['volumes.degraded'] ?? 0
+  // A volume without quorum is unavailable, although its phase is Degraded.
+  const reported = value?.findings?.find(({ reason }) => reason === 'VolumeFailed')?.count ?? 0
+  const frozen = Math.min(degraded, Math.max(0, reported - failed))
   const parts = [
     ['fully replicated', 'soft', counts['volumes.ready'] ?? 0],
     ['being created', '', counts['volumes.pending'] ?? 0],
-    ['degraded', 'warn', counts['volumes.degraded'] ?? 0],
-    ['unavailable', 'bad', counts['volumes.failed'] ?? 0],
+    ['degraded', 'warn', degraded - frozen],
+    ['unavailable', 'bad', failed + frozen],
   ] as const
   return (
     <Section

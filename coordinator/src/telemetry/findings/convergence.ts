@@ -31,9 +31,12 @@ export function convergenceFindings(
     groups.get(problem.reason)!.cases.push({ subject, message, since, causes })
   }
 
-  return [...groups.values()].map((group) =>
-    group.reason === 'HostOffline'
-      ? { ...group, effect: () => effectOfOffline(state, group.cases) }
-      : group,
-  )
+  return [...groups.values()].map((group) => ({ ...group, effect: () => effectOf(state, group) }))
+}
+
+function effectOf(state: StateView, { cases, reason }: FindingGroup): string {
+  if (reason === 'HostOffline') return effectOfOffline(state, cases)
+
+  const { message = '', subject } = cases[0]!
+  return cases.length > 1 && message !== '' ? `${subject}: ${message}` : message
 }

@@ -46,7 +46,7 @@ function sections({ events, omittedEvents, ongoing, opened, resolved }: ClusterC
     ...section('New problems', groupByCause(opened).map(problemItem)),
     ...section('Events', [...events.map(eventItem), ...omitted]),
     ...section('Resolved', groupByCause(resolved).map(summaryItem)),
-    ...section('Still open', groupByCause(ongoing).map(summaryItem)),
+    ...section('Still open', groupByCause(ongoing).map(problemItem)),
   ]
 }
 

@@ -132,14 +132,23 @@ export function withFailover(
 ): GuaranteeCheck {
   if (isTooLarge(state) || check.domains.length !== 1) return check
   const label = check.guarantee.failureDomain
-  const lost = fleetView(state)
+  const nodes = fleetView(state)
     .fleet.nodes.filter(
       ({ labels, name }) => (label === '' ? name : (labels[label] ?? '')) === check.domains[0],
     )
     .map(({ name }) => name)
-    .filter((node) => isOnline(state, node))
+  const lost = nodes.filter((node) => isOnline(state, node))
+  // These have not failed over from a node that is lost already.
+  const stranded = nodes
+    .filter((node) => !isOnline(state, node))
+    .flatMap((node) => [...state.nodeIndex.vmsOn(node)])
+    .filter((name) => isVmDown(state, state.virtualMachines.get(name)!))
+    .map((name) => `vm/${name}`)
+
   const broken = new Set(check.breaks.map(({ subject }) => subject))
-  const exposed = exposedVms(state, plane, lost, []).filter(({ subject }) => !broken.has(subject))
+  const exposed = withOutages(stranded, exposedVms(state, plane, lost, [])).filter(
+    ({ subject }) => !broken.has(subject),
+  )
   const manualFailoverCount = exposed.filter(isManual).length
   const unprotectedCount = exposed.length - manualFailoverCount
   const parts = [check.summary]
