@@ -11,10 +11,11 @@ import {
 } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { createRoundRobin } from './batching.ts'
+import { awaitsFirstReports, type FirstReportDeps } from './first-reports.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */
-export interface HealingDeps extends IsolationDeps {
+export interface HealingDeps extends IsolationDeps, FirstReportDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -71,7 +72,7 @@ export function createHealingController(deps: HealingDeps): (signal: AbortSignal
         await isolate(deps, `node/${node.meta.name}`, () =>
           pipeline.submit(admission.plain('JudgeLostNode', ACTOR, { node: node.meta.name })),
         )
-    const all = wanted()
+    const all = wanted().filter(({ volume }) => !awaitsFirstReports(deps, `volume/${volume}`))
     for (const one of inTurn(all)) {
       if (signal.aborted) return
       await isolate(deps, `volume/${one.volume}`, () =>

@@ -3,13 +3,14 @@
 import { type Admission, steppedOperations } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { createRoundRobin } from './batching.ts'
+import { awaitsFirstReports, type FirstReportDeps } from './first-reports.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** Operations checked per pass; a node failure may cause thousands. */
 const AT_ONCE = 500
 
 /** What the controller needs. */
-export interface OperationDeps extends IsolationDeps {
+export interface OperationDeps extends IsolationDeps, FirstReportDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -22,7 +23,9 @@ export function createOperationController(deps: OperationDeps): () => Promise<vo
   const { admission, pipeline } = deps
   const some = createRoundRobin<string>(AT_ONCE)
   return async () => {
-    const names = some(steppedOperations(pipeline.state))
+    const names = some(steppedOperations(pipeline.state)).filter(
+      (name) => !awaitsFirstReports(deps, pipeline.state.operations.get(name)?.subject ?? ''),
+    )
     const step = (name: string) =>
       pipeline.submit(admission.plain('AdvanceOperation', 'controller/operations', { name }))
     // Together: one that has nothing to write waits for what is being written.

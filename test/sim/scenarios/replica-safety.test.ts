@@ -333,3 +333,36 @@ it('attaches no diskless client while a stale replica could be the first to retu
       'breaks-redundancy',
     )
   }))
+
+it('keeps the replica of a writer that rejoined its peers while no coordinator ran', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { createVolume, faults, run, state, until, wait } = scenario
+    await createVolume('v', { replicas: 2 })
+    const writer = dataNodes(scenario)[0]!
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await untilWritten(scenario)
+
+    const reconnect = faults.isolate(writer)
+    await until(() => state().nodes.get(writer)!.status.phase === 'Offline')
+    await run('MoveReplica', { ...MOVE, fromNode: writer, toNode: '' })
+    await wait(5_000)
+    const restart = faults.stopCoordinator()
+    reconnect()
+    await wait(20_000)
+    restart()
+    await wait(20_000)
+
+    expect(dataNodes(scenario)).toContain(writer)
+    await untilWritten(scenario)
+  }))
+
+it('accepts no replica count that DRBD 8.4 can never reach', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const [a] = await createPair(scenario)
+    await scenario.run('RemoveReplica', { volume: 'v', node: a })
+    await scenario.wait(3_000)
+
+    const refusal = await scenario.attempt('MigrateVolume', { volume: 'v', replicas: 3 })
+
+    expect(refusal?.message).toContain('cannot have 3 replicas')
+  }))

@@ -22,7 +22,12 @@ import {
   startOperation,
 } from '../../../operations/index.ts'
 import { demandOfVolume, volumeWarnings } from '../../../placement/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  isLimitedToTwoNodes,
+  type StateView,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
@@ -88,6 +93,13 @@ export function addReplica(
     )
   if (copies.length >= MAXIMUM_COPIES)
     refuseVolume(volume, `already has the maximum of ${copies.length} replicas`)
+  if (intent !== 'heal' && volume.spec.replicas > 2 && isLimitedToTwoNodes(state, volume)) {
+    refuseVolume(
+      volume,
+      `cannot have ${volume.spec.replicas} replicas: DRBD 8.4 connects at most 2 nodes`,
+      'ask for 2 replicas, or upgrade its nodes to DRBD 9',
+    )
+  }
   if (!copies.some(({ phase }) => phase === 'Ready'))
     refuseVolume(volume, `has no replica that is Ready: ${describeReplicaPhases(copies)}`)
   requireCurrentReplica(state, volume)
