@@ -59,3 +59,21 @@ it('restarts a VM whose target fails after the source has given up the guest', (
     faults.powerOff(targetNode)
     await until(() => isWriting('web'))
   }))
+
+it('keeps the unreported writes of a source that reboots with a failing disk', () =>
+  runScenario({ drbd: 8 }, async ({ createVm, faults, host, isWriting, run, until, wait }) => {
+    const source = await createVm('web', 2)
+    const reconnect = faults.isolate(source)
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    await wait(5_000)
+
+    const powerOn = faults.powerOff(source)
+    host(source).diskFaults = 1
+    reconnect()
+    powerOn()
+    await wait(8_000)
+    expect(isWriting('web')).toBe(false)
+
+    host(source).diskFaults = 0
+    await until(() => isWriting('web'))
+  }))

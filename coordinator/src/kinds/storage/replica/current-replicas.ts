@@ -148,8 +148,8 @@ function wasLastSeenBy(volume: Volume, own: Replica, writer: PossibleWriter): bo
   const last = replica && lastKnownState(replica)
   if (!replica || !last) return true
 
-  // A node that has released the volume can tell more, unless it has lost its disk.
-  const canReport = writer.stage === 'Released' && replica.phase !== 'Failed'
+  // A node that has released the volume has to tell more. Its disk may be missing only briefly.
+  const canReport = writer.stage === 'Released'
   return isConnected(canReport ? replica : { ...replica, replication: last }, own.node)
 }
 

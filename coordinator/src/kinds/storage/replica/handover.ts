@@ -4,8 +4,8 @@
  */
 import type { Replica, Volume } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
 import { isConnected, seesUpToDate, unsentBytes } from './connections.ts'
-import { isReporting } from './epochs.ts'
 import { obstaclesToUse } from './newer-data.ts'
 import { dataReplicas } from './preconditions.ts'
 
@@ -60,12 +60,12 @@ function canContinueFrom(
   // Only the target has written since the two parted, so it had taken over before.
   if (own.replication?.role === 'Primary' && unsentBytes(own, source.node) > 0) return true
 
-  if (source.replication && isReporting(state, source)) {
+  if (own.replication && isOnline(state, source.node)) {
     // The source has stopped writing, so it knows best who has its writes.
     if (seesUpToDate(source, own.node) && isConnected(own, source.node)) return true
 
-    // The replica's own report may be older than the source's last write.
-    if (!isConnected(source, own.node)) return false
+    // Either report may be older than the source's last write.
+    if (!isConnected(source, own.node) || !isConnected(own, source.node)) return false
   }
 
   return obstacles.length === 0

@@ -3,7 +3,7 @@
  * three voters turn quorum off, so adding or removing a voter can give quorum to a stale replica.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Replica, Volume } from '@keelson/shared/model'
+import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
@@ -27,10 +27,17 @@ export function whyMembershipFrozen(
   if (obstacles[0] && obstacles.every(Boolean)) return obstacles[0]
 
   // Only its lack of quorum keeps a stale replica that has been attached from writing.
-  const isAboutToWrite = ({ node, replication }: Replica): boolean =>
-    replication?.disk === 'UpToDate' &&
-    (replication.role !== 'Primary' || replication.quorum === false) &&
+  const awaitsPromotion = ({ node, replication }: Replica): boolean =>
+    (replication?.role !== 'Primary' || replication.quorum === false) &&
     mayStillWrite(state, volume, node)
+
+  // A diskless node writes through whichever replica gains quorum first.
+  const hasWaitingClient = volume.status.replicas.some(
+    (one) => !isDiskful(one) && awaitsPromotion(one),
+  )
+  const isAboutToWrite = (one: Replica): boolean =>
+    one.replication?.disk === 'UpToDate' &&
+    (awaitsPromotion(one) || (hasWaitingClient && isOnline(state, one.node)))
 
   return dataReplicas(volume)
     .filter(isAboutToWrite)
