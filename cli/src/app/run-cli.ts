@@ -68,14 +68,14 @@ function createSession(
   async function connect(): Promise<Client> {
     const target = await findTarget()
     for (const warning of target.warnings) progress.warn(warning)
-    const { createClient, warningOfDeletions } = await import('../client/index.ts')
+    const { createClient, withWarnings } = await import('../client/index.ts')
     const { lastKnown, timeoutMs } = globals
     const { signal } = terminal
     const onRecall = (text: string) => progress.warn(text)
     const options = { timeoutMs, signal, ...(lastKnown && { onRecall }) }
     const client = createClient(target, options)
     opened.push(client)
-    return warningOfDeletions(client, (line) => progress.warn(line))
+    return withWarnings(client, (line) => progress.warn(line))
   }
   return {
     terminal,

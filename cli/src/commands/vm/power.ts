@@ -113,8 +113,6 @@ async function setRunning(
         ...request,
         graceSeconds: await graceSecondsOf(session, options),
       })
-  if (response.warning) session.progress.warn(response.warning)
-
   const json = UpdateVirtualMachineResponse.toJSON(response)
   const outcome = isRunning ? 'would be started' : 'would be stopped'
   if (dryRun) return session.print(outcomeView(`vm/${name}`, outcome, json))

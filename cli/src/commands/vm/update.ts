@@ -130,8 +130,6 @@ export const update = defineVerb({
       return updateIfSameSpec(vm, get, send)
     }
     const response = await (changesSpec ? sendSpec() : send(0n))
-    for (const line of response.warning?.split('\n') ?? []) session.progress.warn(line)
-
     if (!flags.dryRun) return tellChange(session, response, changesSpec)
     const json = UpdateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport

@@ -1,4 +1,4 @@
-/** The manifests of a VM after a storage migration of its disk. */
+/** The manifest of a VM whose disk has migrated, or whose guest has booted. */
 import { expect, it } from 'vitest'
 import { startCluster } from './cluster.ts'
 
@@ -25,4 +25,22 @@ it('export follows the volume, and the old manifest still matches', async () => 
   const { spec } = await cluster.show('vm', 'db')
   await cluster.ok('vm update db', JSON.stringify(spec).replaceAll('slow', 'fast'))
   expect(JSON.stringify((await cluster.show('vm', 'db')).spec)).not.toContain('slow')
+})
+
+it('apply warns of user data that a booted guest will not run', async () => {
+  await using cluster = await startCluster()
+  const manifest = (userData: string): string => {
+    const spec = {
+      compute: { vcpus: 1, memoryBytes: 2 ** 30 },
+      cloudInit: { userData },
+      disks: [{ name: 'root', newVolume: { spec: { sizeBytes: '1GiB', replicas: 1 } } }],
+    }
+    return JSON.stringify({ virtualMachines: [{ meta: { name: 'web' }, spec }] })
+  }
+  await cluster.ok('pool create local --node sim-a-01 --kind FILE_THIN --path /srv/local')
+  await cluster.ok('apply', manifest('#!/bin/sh\n'))
+  await expect.poll(() => cluster.ok('vm list')).toContain('Running')
+
+  const { stderr } = await cluster.run('apply', manifest('#!/bin/sh\ntrue\n'))
+  expect(stderr).toContain('vm/web: cloud-init runs most user data only on first boot')
 })

@@ -1,5 +1,5 @@
-/** Tells the user what a call deletes besides its subject, whichever command makes the call. */
-import type { Deletions } from '@keelson/shared/api'
+/** Prints the warnings that apply whichever command makes a call, including `apply`. */
+import type { Deletions, UpdateVirtualMachineResponse } from '@keelson/shared/api'
 import type { Client } from './client.ts'
 
 interface DeletingResponse {
@@ -9,8 +9,8 @@ interface DeletingResponse {
   readonly warnings?: unknown
 }
 
-/** The same client, which passes one line per deleted volume or snapshot to `warn`. */
-export function warningOfDeletions(client: Client, warn: (line: string) => void): Client {
+/** The same client, which reports side-effect deletions, and VM changes that do not apply yet. */
+export function withWarnings(client: Client, warn: (line: string) => void): Client {
   // Some commands make a dry run before the real call.
   const shown = new Set<string>()
 
@@ -25,6 +25,12 @@ export function warningOfDeletions(client: Client, warn: (line: string) => void)
       for (const subject of unmentioned(response as DeletingResponse)) {
         if (!shown.has(subject)) warn(`this ${verb} ${subject}`)
         shown.add(subject)
+      }
+
+      if (method.path.endsWith('/UpdateVirtualMachine')) {
+        const { virtualMachine, warning } = response as UpdateVirtualMachineResponse
+        for (const line of warning?.split('\n') ?? [])
+          warn(`vm/${virtualMachine?.meta?.name}: ${line}`)
       }
       return response
     },
