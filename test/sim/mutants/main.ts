@@ -9,7 +9,7 @@ const VIOLATION = /^(lost writes|stale data|stale replica|two writers|two guests
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: 'string', default: '300' },
+    seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
     /** A regular expression that selects mutants by name. */
     only: { type: 'string', default: '' },

@@ -16,6 +16,8 @@ const WITHOUT_DRBD_9 = ['env', '--unset=LAB_DRBD9_KO']
 
 const LONG_RUNS: readonly Step[] = [
   { ...longRun('simulation', 'make sim SEEDS=3000 FROM=10001 JOBS=0'), load: ALONE },
+  longRun('storage-simulation', 'make sim MIX=storage SEEDS=200'),
+  longRun('mutants', 'make sim-mutants'),
   {
     ...longRun('operation-matrix', 'env OPERATION_MATRIX=full vitest run'),
     tests: ['coordinator/src/kinds/cluster/operation/node-loss.test.ts'],
