@@ -14,7 +14,7 @@ import type { CommandOf } from '../../common/command.ts'
 import { includeDecision, stateAfter } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusalOf } from '../../common/refuse.ts'
-import { findUnreachableDisk } from '../../common/vm-holds.ts'
+import { findUnreachableDisk, hasVmHold } from '../../common/vm-holds.ts'
 import { isAssigned } from '../../storage/volume/deferred-detach.ts'
 import { requireSeedFits } from '../cloud-init/index.ts'
 import { isOnNode, needsPlacement } from './phase.ts'
@@ -67,7 +67,7 @@ export function resumeVm(draft: Draft, name: string, power: PowerState): void {
   if (!hasMoved) setPower(draft, vm, power)
 }
 
-/** The same as the last step of an operation. A VM that cannot start stays halted. */
+/** The same as the last step of an operation. A VM that cannot start is held or halted. */
 export function endInterruption(
   draft: Draft,
   name: string,
@@ -78,11 +78,15 @@ export function endInterruption(
   const vm = draft.get('virtualMachine', name)!
   if (refusal === undefined) return [vm, message]
 
+  // A VM that is away from its disks keeps its run policy, and is held until they are reunited.
+  const result = `${message}, but the VM cannot start: ${refusal}`
+  const isStranded = hasVmHold(stateAfter(draft), vm, 'DisksElsewhere')
+  if (isStranded && !refusalOf(() => setPower(draft, vm, power))) {
+    return [draft.get('virtualMachine', name)!, result]
+  }
+
   const settle = isOnNode(vm) ? withDerivedStatus : withoutPlacement
-  return [
-    settle(draft.state, vm, draft.stamp.now),
-    `${message}, but the VM cannot start: ${refusal}`,
-  ]
+  return [settle(draft.state, vm, draft.stamp.now), result]
 }
 
 function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerState): void {
