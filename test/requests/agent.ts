@@ -44,6 +44,9 @@ export interface TestAgent {
   desired(): DesiredState | undefined
   connect(term: Term): Promise<void>
   disconnect(): void
+  isConnected(): boolean
+  /** Whether it has a change to report. */
+  hasNews(): boolean
   /** Reports its DRBD connections to this node as lost from now on. */
   losePeer(peer: string): void
   /** Reports its connections to exactly these nodes as lost, and whether it has quorum. */
@@ -54,6 +57,7 @@ export interface TestAgent {
   ): void
   /** Reports this status for its items of a kind from now on. */
   setStatus(kind: string, status: ObservedItem['status']): void
+  reportInventory(section: HardwareSection): Promise<void>
   reportPorts(ports: readonly PortReading[]): Promise<void>
   /** Sends a report if there is news, or else a heartbeat; returns whether there was news. */
   report(): Promise<boolean>
@@ -94,17 +98,18 @@ const NICS = {
   facts: { links: LINKS },
 } as unknown as HardwareSection
 
-/** An agent that adds everything it would refuse to `problems`. */
+/** An agent that adds everything it would refuse to `problems`. It may copy another's state. */
 export function createTestAgent(
   node: string,
   problems: string[],
   { capabilities, drbd, reportsStored }: TestAgentOptions,
   backupStore: BackupStore,
+  original?: TestAgent,
 ): TestAgent {
-  const guests = new Set<string>()
+  const guests = new Set<string>(original?.guests)
   const apart = new Map<string, number>()
   const statuses = new Map<string, ObservedItem['status']>()
-  let desired: DesiredState | undefined
+  let desired = original?.desired()
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
   let hasNews = false
   let quorum: { readonly quorum?: boolean; readonly suspended?: readonly string[] } = {}
@@ -150,6 +155,8 @@ export function createTestAgent(
     node,
     guests,
     desired: () => desired,
+    hasNews: () => hasNews && link !== undefined,
+    isConnected: () => link !== undefined,
     async connect(term) {
       const session = term.dispatcher.accept({
         node,
@@ -198,6 +205,9 @@ export function createTestAgent(
     setStatus(kind, status) {
       statuses.set(kind, status)
       hasNews = true
+    },
+    async reportInventory(section) {
+      await link?.session.receive({ type: 'inventory', sections: [section] })
     },
     async reportPorts(ports) {
       const empty = { numa: [], links: [], gaps: [], disks: [], memoryModules: [] }

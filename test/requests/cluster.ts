@@ -15,12 +15,17 @@ import { type Term, withIdempotencyKeys } from '../../coordinator/src/api/index.
 import type { ApiOptions } from '../../coordinator/src/api/serve.ts'
 import { runQueryInline } from '../../coordinator/src/server/placement-worker/index.ts'
 import type { StateView } from '../../coordinator/src/state/index.ts'
-import { createMemoryDisk, openMemoryStore, readAll } from '../../coordinator/src/store/index.ts'
+import {
+  createMemoryDisk,
+  type MemoryDisk,
+  openMemoryStore,
+  readAll,
+} from '../../coordinator/src/store/index.ts'
 import { openUploads } from '../../coordinator/src/store/uploads/index.ts'
 import { createStamps, populate } from '../../coordinator/src/testing/index.ts'
 import { startInProcess, type Terms } from '../programs/in-process.ts'
-import { createTestAgent, type TestAgent } from './agent.ts'
-import { createBackupStore } from './backup-store.ts'
+import { createTestAgent, type TestAgent, type TestAgentOptions } from './agent.ts'
+import { type BackupStore, createBackupStore } from './backup-store.ts'
 
 /** The texts of a store by key. */
 export type Records = Map<string, string>
@@ -62,29 +67,44 @@ export interface TestCluster extends AsyncDisposable {
   /** A new leader takes over the same store, and the agents reconnect. */
   failOver(): Promise<void>
   connect(agents?: readonly TestAgent[]): Promise<void>
+  /** An independent copy of an idle cluster, under a new leader. It needs an unused seed. */
+  fork(seed: number): Promise<TestCluster>
 }
 
-/**
- * Starts a cluster. `checked` verifies all invariants after every transaction. Without
- * `reportsStored`, agents report as those of 0.2.0 do.
- */
-export async function startCluster({
-  checked = true,
-  reportsStored = true,
-  drbd = 9 as 8 | 9,
-  capabilities = [] as readonly string[],
-  nodeCount = 4,
-  backupStore = createBackupStore(),
-  seed = 1,
-} = {}): Promise<TestCluster> {
-  const [clock, rng] = [createFakeClock(), seededRng(seed)]
+/** Without `reportsStored`, agents report as those of 0.2.0 do. */
+interface ClusterOptions extends Partial<TestAgentOptions> {
+  /** Verifies all invariants after every transaction; the default is yes. */
+  readonly checked?: boolean
+  readonly nodeCount?: number
+  readonly backupStore?: BackupStore
+  readonly seed?: number
+}
+
+/** What a fork starts from. */
+interface Origin {
+  readonly disk: MemoryDisk
+  readonly now: number
+  readonly agents: readonly TestAgent[]
+}
+
+/** Starts a cluster. */
+export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  const cluster = await startCoordinator(options)
+  await cluster.connect()
+  return cluster
+}
+
+async function startCoordinator(options: ClusterOptions, origin?: Origin): Promise<TestCluster> {
+  const { backupStore = createBackupStore(), checked = true, nodeCount = 4, seed = 1 } = options
+  const { capabilities = [], drbd = 9, reportsStored = true } = options
+  const [clock, rng] = [createFakeClock(origin), seededRng(seed)]
   const problems: string[] = []
   const log = createLogger({
     process: 'coordinator',
     level: 'warn',
     write: (line) => problems.push(line),
   })
-  let disk = createMemoryDisk()
+  let disk = origin?.disk ?? createMemoryDisk()
   async function start(records: Records): Promise<Terms> {
     const store = openMemoryStore(disk)
     for (const [key, value] of records)
@@ -96,11 +116,19 @@ export async function startCluster({
   }
   let terms = await start(new Map())
   const { state, submit } = terms.current().pipeline
-  for (const command of populate({ state, ...createStamps() }, nodeCount)) await submit(command)
+  if (!origin) {
+    for (const command of populate({ state, ...createStamps() }, nodeCount)) await submit(command)
+  }
   const agents = state.nodes
     .sortedIds()
-    .map((node) =>
-      createTestAgent(node, problems, { capabilities, drbd, reportsStored }, backupStore),
+    .map((node, index) =>
+      createTestAgent(
+        node,
+        problems,
+        { capabilities, drbd, reportsStored },
+        backupStore,
+        origin?.agents[index],
+      ),
     )
   // Nothing is uploaded, so the directory is never created.
   const uploads = openUploads(join(tmpdir(), `keelson-uploads-${randomUUID()}`), 0)
@@ -155,9 +183,18 @@ export async function startCluster({
       for (const agent of some) await agent.connect(terms.current())
       await cluster.wait(2)
     },
+    async fork(seed) {
+      const store = createBackupStore()
+      for (const [uid, backup] of backupStore.manifests) store.manifests.set(uid, backup)
+
+      const from = { agents, disk: disk.clone(), now: clock.now() }
+      const copy = await startCoordinator({ ...options, seed, backupStore: store }, from)
+      for (const agent of copy.agents) await agent.connect(copy.term())
+      await copy.settle()
+      return copy
+    },
     [Symbol.asyncDispose]: () => terms.stop(),
   }
-  await cluster.connect()
   return cluster
 }
 

@@ -97,3 +97,10 @@
   simulated: DRBD, disks, network, time
   versions: [node]
   leavesOut: Kernel behavior outside the recordings
+
+- integration: Operations in pairs
+  suites: [long/operation-pairs]
+  real: Coordinator
+  simulated: agents, time
+  versions: [node]
+  leavesOut: Node failures, KubeVirt

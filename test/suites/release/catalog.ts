@@ -24,6 +24,11 @@ const LONG_RUNS: readonly Step[] = [
     isVitest: true,
   },
   longRun('status-simulation', 'make sim MIX=status SEEDS=300'),
+  {
+    ...longRun('operation-pairs', 'env SEED=2 SEEDS=6 vitest run'),
+    tests: ['test/requests/pairs/pairs.test.ts'],
+    isVitest: true,
+  },
   longRun('torture', 'node test/torture/main.ts --rounds 200 --seed 1'),
   longRun('chaos', 'node test/chaos/main.ts --minutes 10 --seed 1'),
   longRun('csi-chaos', 'node test/kubernetes/torture.ts --rounds 200 --seed 1'),

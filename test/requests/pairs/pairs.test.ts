@@ -1,0 +1,34 @@
+import { OPERATION_KINDS } from '@keelson/shared/model'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { VM_HOLDS } from '../../../coordinator/src/kinds/index.ts'
+import type { TestCluster } from '../cluster.ts'
+import { explore, REQUESTS } from './explore.ts'
+import { SITUATIONS } from './situations.ts'
+import { startWorld } from './world.ts'
+
+const SEEDS = Array.from(
+  { length: Number(process.env.SEEDS ?? 1) },
+  (_, index) => Number(process.env.SEED ?? 1) + index,
+)
+
+it('covers every kind of operation and hold', () => {
+  expect(Object.keys(REQUESTS)).toEqual(expect.arrayContaining([...OPERATION_KINDS]))
+  expect([...SITUATIONS.keys()]).toEqual(
+    expect.arrayContaining(VM_HOLDS.map((kind) => `hold ${kind}`)),
+  )
+})
+
+describe.each(SEEDS)('seed %i', (seed) => {
+  let world: TestCluster
+  beforeAll(async () => {
+    world = await startWorld(seed)
+  })
+  afterAll(() => world?.[Symbol.asyncDispose]())
+
+  it.each([...SITUATIONS.keys()])('keeps quotas, rules and data with %s', async (name) => {
+    const accepted = await explore(world, name, seed)
+
+    // Requests that are all refused would prove nothing.
+    expect(accepted.length).toBeGreaterThan(Object.keys(REQUESTS).length / 2)
+  })
+})
