@@ -19,6 +19,7 @@ import { askForHolders, HOLDERS_TIMEOUT_MS } from './holders.ts'
 import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
 import { mergeMetricsWithRates } from './rates.ts'
 import { awaitsReport, recoverNode } from './recovery.ts'
+import { withRepeatedDeletions } from './repeated-deletions.ts'
 import { recordInventory, recordObserved } from './reports.ts'
 import { createScreenshotRequests } from './screenshots.ts'
 import { type AgentLink, endSession, type Session, sendToAgent } from './session.ts'
@@ -187,7 +188,9 @@ async function recordReport(
   // with an empty one, and reports its replicas only after it has received its desired state.
   const full = observed.full || !session.hasReportedReplicas
   session.hasReportedReplicas ||= observed.replicas.length > 0
-  await recordObserved(pipeline, admission, session, { ...observed, full })
+
+  const replicas = withRepeatedDeletions(pipeline.state, session, observed)
+  await recordObserved(pipeline, admission, session, { ...observed, full, replicas })
 }
 
 function noteHeartbeat(

@@ -1,7 +1,12 @@
 /** Holds the in-memory state of one agent's session, with helpers to send messages and close it. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { CoordinatorMessage, HardwareReadings, Hello } from '@keelson/shared/model'
+import type {
+  CoordinatorMessage,
+  HardwareReadings,
+  Hello,
+  ObservedReplica,
+} from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
 import type { SentDesiredState } from './desired-state-cache.ts'
 import type { SessionFaults } from './faults.ts'
@@ -40,6 +45,8 @@ export interface Session {
   appliedGeneration: number
   ledgerGeneration: number
   hasReportedReplicas: boolean
+  /** The confirmed deletions that may still be in the agent's desired state, by volume UID. */
+  readonly absentReplicas: Map<string, ObservedReplica>
   readings: HardwareReadings | undefined
   readonly takesDeltas: boolean
   readonly tellsHolders: boolean
@@ -89,6 +96,7 @@ export function newSession(
     sent: undefined,
     sentGeneration: 0,
     hasReportedReplicas: false,
+    absentReplicas: new Map(),
     sentAt: 0,
     timer: undefined,
     over: undefined,

@@ -1,0 +1,25 @@
+/** A node gets a desired state only after it has acknowledged the last, so it can skip some. */
+import { expect, it } from 'vitest'
+import { runScenario } from '../scenario.ts'
+
+it('removes a diskless client that was added and removed again without its node knowing', () =>
+  runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait }) => {
+    const client = { volume: 'v', node: 'n4' }
+    const attach = () => run('AttachVolume', { ...client, sharedMs: 0, force: false })
+    const hasClient = () => state().volumes.get('v')!.status.replicas.length === 4
+    await createVolume('v', { replicas: 3, nodes: ['n1', 'n2', 'n3'] })
+    await attach()
+    await wait(2_000)
+
+    // Another change is in flight while the client comes and goes.
+    faults.delayReports('n4', 3_000)
+    await run('DetachVolume', client)
+    await wait(500)
+    await run('StartDiskTask', { node: 'n4', disk: 'sdb', task: 'Wipe', periodMs: 120_000 })
+    await until(() => !hasClient())
+    await attach()
+    await run('DetachVolume', client)
+    await wait(20_000)
+
+    expect(hasClient()).toBe(false)
+  }))
