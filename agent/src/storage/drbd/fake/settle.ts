@@ -20,6 +20,7 @@ import {
   nodeOf,
   peerOf,
   type ReplicaGroup,
+  reachableFrom,
   reachesData,
 } from './replica-group.ts'
 import { advanceResyncs, runSyncHandshake, stopSync } from './sync.ts'
@@ -27,6 +28,7 @@ import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
 
 /** How long nodes take to connect. */
 const HANDSHAKE_MS = 200
+const RETRY_MS = 1_000
 const EVENT_MS = 5
 /** One way over the network, at most. */
 const TRAVEL_MS = 2
@@ -152,10 +154,23 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): v
     verify: undefined,
   }
   group.links.add(link)
-  link.timer = fabric.clock.after(fabric.rng.next() * HANDSHAKE_MS, () => {
+  link.timer = fabric.clock.after(fabric.rng.next() * HANDSHAKE_MS, shakeHands)
+
+  function shakeHands(): void {
     link.timer = undefined
     for (const end of link.ends)
       if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
+
+    if (joinsDistantPrimaries(group, a, b)) {
+      const suspended = link.ends.filter(
+        (end) => end.primary && ioSuspendReasons(group, end).length > 0,
+      )
+      for (const end of suspended) forceSecondary(group, end)
+      link.timer = fabric.clock.after(RETRY_MS, shakeHands)
+      settleReplicaGroup(fabric, group)
+      return
+    }
+
     link.up = true
     for (const end of link.ends) {
       const peer = peerOf(link, end)
@@ -168,7 +183,13 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): v
       for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
     } else compareNeighbours(group, link)
     settleReplicaGroup(fabric, group)
-  })
+  }
+}
+
+/** DRBD refuses to merge two partitions whose primaries would not be neighbors. */
+function joinsDistantPrimaries(group: ReplicaGroup, a: Member, b: Member): boolean {
+  if ((a.primary && b.primary) || reachableFrom(group, a).has(b)) return false
+  return [a, b].every((end) => [end, ...reachableFrom(group, end)].some(({ primary }) => primary))
 }
 
 /** A new replica takes the size of one in use; new ones begin with what both have. */
