@@ -27,7 +27,7 @@ export interface Occupant {
 export function occupantsOf(state: StateView): readonly Occupant[] {
   const occupants: Occupant[] = []
 
-  for (const { meta, spec, status } of state.virtualMachines.values()) {
+  for (const { meta, spec, status } of state.table('virtualMachine').values()) {
     const vm = { name: meta.name, tenant: meta.tenant, rules: spec.rules }
     for (const node of [status.node, status.targetNode].filter(Boolean)) {
       occupants.push({ ...vm, kind: 'VM', node, pool: '', storageClass: '' })
@@ -55,7 +55,7 @@ function representedBy(state: StateView, volume: Volume): readonly [Volume, Volu
     return [volume, { ...volume.spec, storageClass: '', rules: NO_RULES }]
   }
 
-  for (const { bootChange } of state.virtualMachines.values()) {
+  for (const { bootChange } of state.table('virtualMachine').values()) {
     const goal = bootChange?.goal
     if (goal?.type !== 'Reinstall' || goal.volume.uid !== volume.meta.uid) continue
 
@@ -70,7 +70,7 @@ function isUnfinishedClone(state: StateView, { meta, spec }: Volume): boolean {
   if (spec.sourceSnapshot === '') return false
   if (state.table('tenant').get(meta.tenant ?? '')?.meta.deletionRequestedAt) return true
 
-  return [...state.virtualMachines.values()].some(
+  return [...state.table('virtualMachine').values()].some(
     ({ relocation, status }) =>
       relocation && status.disks.some(({ volume }) => volume === meta.name),
   )

@@ -31,7 +31,7 @@ export function usageOf(state: StateView, tenant: string): Usage {
   const counts = ({ meta }: { readonly meta: ObjectMeta }): boolean =>
     isInTree(meta.tenant, tenant) && meta.deletionRequestedAt === undefined
 
-  for (const { spec, status } of [...state.virtualMachines.values()].filter(counts)) {
+  for (const { spec, status } of [...state.table('virtualMachine').values()].filter(counts)) {
     add('virtualMachines', 1)
     if (spec.runPolicy === 'Halted' && status.node === '') continue
 
@@ -74,7 +74,7 @@ function volumeUsage({ spec, status }: Volume): Usage {
 }
 
 function isTemporaryBootDisk(state: StateView, { meta }: Volume): boolean {
-  return [...state.virtualMachines.values()].some(({ bootChange, status }) => {
+  return [...state.table('virtualMachine').values()].some(({ bootChange, status }) => {
     if (status.rescue?.volume === meta.name) return true
 
     const goal = bootChange?.goal
