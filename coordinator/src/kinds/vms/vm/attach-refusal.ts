@@ -2,6 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Condition, VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { whyMembershipFrozen } from '../../storage/replica/membership.ts'
 import { decideAttachVolume, isReplicated } from '../../storage/volume/attach.ts'
 import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -75,6 +76,10 @@ function whyRefused(
     return undefined
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
-    return [error.message, ...error.details].join('; ')
+
+    // Fencing the previous writer is not enough if no replica is known to have its writes.
+    const next = error.reason === 'in-use' && whyMembershipFrozen(state, state.volumes.get(volume)!)
+    const outlook = next ? [`also, ${next.problem}`, next.remedy] : []
+    return [error.message, ...error.details, ...outlook].join('; ')
   }
 }
