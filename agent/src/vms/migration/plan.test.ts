@@ -95,6 +95,12 @@ describe('the new host', () => {
     ['lets a word come', paused, { wanted: undefined, notes: copy, isComing: true }, 'Arriving'],
     ['keeps one that came too late', on, { wanted: undefined, notes: taken }, 'Running'],
     ['forgets how it came', on, { notes: taken }, 'NoteStart'],
+    [
+      'ends the takeover at an I/O error',
+      { is: 'Paused', by: 'Disk' },
+      { notes: taken },
+      'NoteStart',
+    ],
   ])('%s', (_, power, rest, expected) => {
     expect(plan(power, rest)).toBe(expected)
   })

@@ -45,7 +45,11 @@ function planCopy({ isComing, notes, now, order, seen }: VmPlanInput): VmPlan | 
 function planTaken(situation: VmPlanInput): VmPlan | undefined {
   const { isDeleted, notes, now, order, seen, wanted } = situation
   const power = seen?.power.is
-  if (power === 'Paused') return { ...say('Arriving', ''), step: { type: 'TakeOver' } }
+  // A guest that an I/O error has paused has run here, and resuming it would only pause it again.
+  if (seen?.power.is === 'Paused' && seen.power.by !== 'Disk') {
+    return { ...say('Arriving', ''), step: { type: 'TakeOver' } }
+  }
+
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
   if (order?.role === 'Arrives') return running
   const isOn = power !== undefined && power !== 'Off'
