@@ -39,7 +39,8 @@ export function withWarnings(client: Client, warn: (line: string) => void): Clie
 
 /** Commands on a volume or VM name their volumes themselves, and migrations their snapshots. */
 function unmentioned({ deletions, virtualMachine, volume, warnings }: DeletingResponse): string[] {
-  if (!deletions || warnings) return []
+  // The list of held deletions has the same field name.
+  if (!deletions || Array.isArray(deletions) || warnings) return []
 
   const volumes = volume || virtualMachine ? [] : deletions.volumes
   return [
