@@ -67,7 +67,7 @@ export function volumesAtRiskOn(state: StateView, node: string): readonly string
 
 /** What a confirmation that the node is off would release. */
 export function workloadsReleasedBy(state: StateView, node: string): ReleasedWorkloads {
-  const { lost: waiting } = nodeLossImpact(state, node)
+  const { lost: waiting } = nodeLossImpact(state, node, { isFenced: true })
   const isHeld = (name: string) => {
     const volume = state.volumes.get(name)!
     const isElsewhere = volume.status.attachments?.every((one) => one.node !== node) ?? false

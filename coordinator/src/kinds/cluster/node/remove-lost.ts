@@ -29,6 +29,7 @@ import { refuseProtected } from '../../common/protection.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { hasNewestData } from '../../storage/replica/newer-data.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { mayHaveWrittenAlone } from '../../storage/replica/safety-rule.ts'
 import { restoreInProgress, withAdoptedCopies } from '../../storage/replica/snapshot-copies.ts'
 import {
   putVolume,
@@ -51,8 +52,12 @@ import {
 import { deleteInventory } from './hardware.ts'
 import { refuseStillReplicating } from './still-running.ts'
 
-/** What is lost if the node never returns. */
-export function nodeLossImpact(state: StateView, node: string): NodeLossImpact {
+/** What is lost if the node never returns. Fencing has already given up its unreported writes. */
+export function nodeLossImpact(
+  state: StateView,
+  node: string,
+  { isFenced = false } = {},
+): NodeLossImpact {
   const lost: string[] = []
   const degraded: string[] = []
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
@@ -61,7 +66,12 @@ export function nodeLossImpact(state: StateView, node: string): NodeLossImpact {
     const volume = state.volumes.get(name)!
     const own = volume.status.replicas.find((replica) => replica.node === node)!
     if (!isDiskful(own) || (own.phase === 'Deleting' && !endsRestore(state, volume, node))) continue
-    ;(isLastCopy(state, volume, own) ? lost : degraded).push(name)
+
+    if (isLastCopy(state, volume, own) || (!isFenced && mayHaveWrittenAlone(state, volume, node))) {
+      lost.push(name)
+    } else {
+      degraded.push(name)
+    }
   }
   return { lost: [...lost, ...snapshotsLostWith(state, lost, node)], degraded }
 }

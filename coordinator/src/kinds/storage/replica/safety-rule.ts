@@ -13,9 +13,15 @@ import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { isConnected, seesUpToDate } from './connections.ts'
 import { isJudgedAfter, isVouchedFor, judgeReplicas, withCurrent } from './current-replicas.ts'
 import { withNewEpoch } from './epochs.ts'
-import { asOutvoted, hasAppliedMembership, isOutvoted, nextWriters } from './possible-writers.ts'
+import {
+  asOutvoted,
+  hasAppliedMembership,
+  isOutvoted,
+  nextWriters,
+  writesNeedQuorum,
+} from './possible-writers.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
-import { isConfirmedOff } from './unreachable-node.ts'
+import { isConfirmedOff, isNodeLost } from './unreachable-node.ts'
 
 /**
  * The volume with its epochs, possible writers and current replicas brought up to date; the same
@@ -65,6 +71,14 @@ export function mayStillWrite(state: StateView, given: Volume, node: string): bo
   if (!writer || volume.status.discardingNode === node) return false
 
   return !isConfirmedOff(state, volume, node) && !isOutvoted(state, volume, writer)
+}
+
+/** Without quorum, a lost writer may have gone on writing after its last report. */
+export function mayHaveWrittenAlone(state: StateView, volume: Volume, node: string): boolean {
+  const writer = findWriter(volume, node)
+  if (!writer || writesNeedQuorum(state, volume, writer)) return false
+
+  return isNodeLost(state, volume, node) && mayStillWrite(state, volume, node)
 }
 
 /** Makes the data on a node the volume's data, for an administrator who gives up newer writes. */

@@ -4,6 +4,7 @@ import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/
 import {
   type Draft,
   needsLocalReplica,
+  needsQuorum,
   parkedNode,
   replicationAddressProblem,
   replicationProfileOf,
@@ -93,8 +94,9 @@ function refuseOldSource(state: StateView, volume: Volume, node: string): void {
   const copies = dataReplicas(volume).filter(counts)
   const ready = copies.filter((one) => one.phase === 'Ready' && isOnline(state, one.node))
 
-  // If none is Ready, the node will use whichever returns first.
-  for (const copy of ready.length > 0 ? ready : copies.filter(hasSynced)) {
+  // Any replica can be the first to connect. Only quorum keeps a returning one from serving alone.
+  const isGuarded = ready.length > 0 && needsQuorum(state, volume)
+  for (const copy of isGuarded ? ready : copies.filter(hasSynced)) {
     const [newer] = obstaclesToUse(state, volume, copy).filter(counts)
     if (!newer) continue
     const { name } = volume.meta

@@ -31,6 +31,7 @@ import {
 import { recordReplicaCleared } from '../snapshot/rollback.ts'
 import { snapshotRestore } from './clone.ts'
 import { volumeResize } from './resize.ts'
+import { detachRestartedClient } from './restarted-client.ts'
 
 /** Records how a replica on the node fares. `isFirst` marks the first report of a session. */
 export function recordReplica(
@@ -69,7 +70,8 @@ export function recordReplica(
   const judged = applySafetyRule(draft.state, reported, isFirst ? node : undefined)
   if (judged === volume) return
 
-  putReportedVolume(draft, judged, judged.status.replicas)
+  const checked = detachRestartedClient(draft, judged, replica, next)
+  putReportedVolume(draft, checked, checked.status.replicas)
   if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
   const subject = `volume/${volume.meta.name}`
   if (next.phase === replica.phase) return

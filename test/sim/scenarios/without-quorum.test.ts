@@ -1,0 +1,41 @@
+/** Without quorum, only the coordinator keeps a writer away from stale data. */
+import { expect, it } from 'vitest'
+import { runScenario } from '../scenario.ts'
+
+const ATTACH = { volume: 'v', sharedMs: 0, force: false }
+
+it('asks for consent before it deletes a lost writer that may have written alone', () =>
+  runScenario({ drbd: 8 }, async ({ attempt, createVolume, faults, run, wait }) => {
+    await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await wait(3_000)
+    faults.isolate('n1')
+    await wait(10_000)
+    faults.destroy('n1')
+
+    const refusal = await attempt('LoseNode', { node: 'n1', acceptDataLoss: false })
+
+    expect(refusal?.details.join()).toContain('--accept-data-loss')
+  }))
+
+it('detaches a diskless writer that reboots beside a stale replica', () =>
+  runScenario({}, async ({ attempt, createVolume, faults, run, wait }) => {
+    await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
+    await run('AttachVolume', { ...ATTACH, node: 'n3' })
+    await wait(3_000)
+    faults.powerOff('n2')
+    await wait(5_000)
+
+    faults.powerOff('n3')
+    faults.powerOff('n1')
+    faults.repair((nodes) => !nodes.includes('n1'))
+    await wait(10_000)
+    expect((await attempt('AttachVolume', { ...ATTACH, node: 'n3' }))?.reason).toBe(
+      'breaks-redundancy',
+    )
+
+    faults.repair()
+    await wait(10_000)
+    await run('AttachVolume', { ...ATTACH, node: 'n3' })
+    await wait(5_000)
+  }))
