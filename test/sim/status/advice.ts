@@ -2,10 +2,13 @@
  * Follows every command in the findings. They are sent without the consent that excuses a loss, so
  * the safety checks report any loss that the findings did not announce.
  */
-import type { Command, CommandFields } from '@keelson/coordinator/kinds'
+
+import { type Command, type CommandFields, volumesAtRiskOn } from '@keelson/coordinator/kinds'
+import { contentUidOf } from '@keelson/shared/model'
 import { ACTOR } from '../admin.ts'
 import type { Run } from '../overlapping/run.ts'
 import { request } from '../request.ts'
+import { copiesOf } from '../safety.ts'
 import { readStatus } from './status.ts'
 
 const COMMAND = /keelson ([^;,")]+)/g
@@ -71,8 +74,25 @@ async function confirmOff(run: Run, node: string): Promise<void> {
 
   // Only an administrator who was warned has consented to the loss.
   const offline = readStatus(run.world)?.findings.find(({ reason }) => reason === 'HostOffline')
-  if (NAMES_LOSS.test(offline?.effect ?? '')) await run.admin.send('ConfirmNodeOff', fields)
-  else await send(run, 'ConfirmNodeOff', fields)
+  if (!NAMES_LOSS.test(offline?.effect ?? '')) return send(run, 'ConfirmNodeOff', fields)
+
+  const state = run.world.state()!
+  const announced = volumesAtRiskOn(state, node).map((name) =>
+    contentUidOf(state.volumes.get(name)!),
+  )
+  const refusal = await run.admin.send('ConfirmNodeOff', fields)
+  for (const uid of refusal ? [] : announced) giveUpUnreplicatedWrites(run, uid, node)
+}
+
+/** Healing may now rebuild the node's replica, without the writes that reached no peer. */
+function giveUpUnreplicatedWrites({ world }: Run, uid: string, node: string): void {
+  const history = world.journal.find(uid)
+  if (!history) return
+
+  const peers = copiesOf(history, world.hosts).filter((copy) => copy.node !== node)
+  for (const offset of history.acknowledged) {
+    if (!peers.some(({ content }) => content.has(offset))) history.acknowledged.delete(offset)
+  }
 }
 
 async function deleteIfDestroyed(run: Run, node: string): Promise<void> {
