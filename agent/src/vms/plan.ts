@@ -98,11 +98,13 @@ function isOfEarlierStart({ bootId, notes, wanted }: VmPlanInput): boolean {
 }
 
 /** It is on and should not be. */
-function planStop({ notes, now, right }: VmPlanInput, stopSeconds: number): VmPlan {
+function planStop({ notes, now, right, seen }: VmPlanInput, stopSeconds: number): VmPlan {
   const { asked } = notes
   const plan = pending('Stopping', 'asked to shut down')
   // It could not write what it has.
-  if (right?.consent === 'Refused') return { ...plan, message: '', step: { type: 'SwitchOff' } }
+  const isDemoted = seen?.power.is === 'Paused' && seen.power.by === 'Disk' && right?.secondary
+  if (right?.consent === 'Refused' || isDemoted)
+    return { ...plan, message: '', step: { type: 'SwitchOff' } }
   if (asked === undefined) return { ...plan, step: { type: 'AskToStop' } }
   const endsAt = asked.firstAt + stopSeconds * 1_000
   if (now >= endsAt) {

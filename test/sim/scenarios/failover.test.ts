@@ -164,5 +164,13 @@ it('restarts a diskless VM that reaches no data, although its volume has no quor
     expect(replicas().find((one) => one.node === node)?.role).toBe('Diskless')
 
     faults.cutReplication(node)
-    await untilMoved(scenario, node)
+    expect(await untilMoved(scenario, node)).toBeLessThan(60_000)
+  }))
+
+it('does not let a pending live migration delay a failover', () =>
+  withVm(3, async (scenario, home) => {
+    scenario.faults.cutReplication(home)
+    await scenario.run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
+    expect(await untilMoved(scenario, home)).toBeLessThan(60_000)
   }))

@@ -49,17 +49,26 @@ export function decideMoveVirtualMachine(
   command: CommandOf<'MoveVirtualMachine'>,
 ): Decision {
   const { name, stamp, toNode } = command
-  const { node, targetNode } = findVm(state, name).status
+  const vm = findVm(state, name)
+  const { node, targetNode } = vm.status
   if (toNode !== '') findNode(state, toNode)
   const draft = createDraft(state, stamp)
 
-  const held = command.isOutvoted && asOnOutvotedHolder(state, findVm(state, name))
+  const held = command.isOutvoted && asOnOutvotedHolder(state, vm)
   if (held) {
     noteOutvoted(draft, held)
     return draft.decision({ name })
   }
 
   const running = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
+
+  // A guest that cannot flush its writes cannot migrate. The next attempt fails it over.
+  if (running && command.isOutvoted && canRestartBesideQuorum(state, vm)) {
+    const staying = endMigration(draft, vm, 'Failed', `${node} has no quorum`)
+    draft.put('virtualMachine', name, withDerivedStatus(state, staying, stamp.now))
+    return draft.decision({ name })
+  }
+
   if (running && (toNode === '' || toNode === targetNode))
     return draft.decision({ name, operation: running.meta.name })
   if (!running && node !== '' && node === toNode) return draft.decision({ name })
