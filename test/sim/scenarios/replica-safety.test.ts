@@ -367,22 +367,26 @@ it('accepts no replica count that DRBD 8.4 can never reach', () =>
     expect(refusal?.message).toContain('cannot have 3 replicas')
   }))
 
-it('keeps quorum on while a rebooted diskless writer reaches only a stale replica', () =>
-  runScenario({ nodes: 4 }, async (scenario) => {
-    const { attempt, faults, run, wait } = scenario
-    const members = await createPair(scenario)
-    const [a, b, c] = members
-    const client = ['n1', 'n2', 'n3', 'n4'].find((node) => !members.includes(node))!
-    await run('AttachVolume', { ...ATTACH, node: client })
-    await untilWritten(scenario)
-    const powerOn = faults.powerOff(b)
-    await untilWritten(scenario)
+it.each(['reporting', 'silent'])(
+  'keeps quorum on while a rebooted diskless writer reaches only a %s stale replica',
+  (kind) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { attempt, faults, run, wait } = scenario
+      const members = await createPair(scenario)
+      const [a, b, c] = members
+      const client = ['n1', 'n2', 'n3', 'n4'].find((node) => !members.includes(node))!
+      await run('AttachVolume', { ...ATTACH, node: client })
+      await untilWritten(scenario)
+      if (kind === 'silent') faults.cutControl(b)
+      const powerOn = faults.powerOff(b)
+      await untilWritten(scenario)
 
-    faults.isolate(a)
-    faults.powerOff(client)()
-    powerOn()
-    await wait(2_000)
+      faults.isolate(a)
+      faults.powerOff(client)()
+      powerOn()
+      await wait(1_000)
 
-    const refusal = await attempt('RemoveReplica', { volume: 'v', node: c })
-    expect(refusal?.message).toContain(`${a} may have writes that ${b} lacks`)
-  }))
+      const refusal = await attempt('RemoveReplica', { volume: 'v', node: c })
+      expect(refusal?.message).toContain(`${a} may have`)
+    }),
+)

@@ -82,3 +82,23 @@ it('attaches a volume while the deletion of its former primary is held', () =>
     expect(replicas()[0]!.phase).toBe('Deleting')
     await run('AttachVolume', { ...ATTACH, node: replicas()[1]!.node })
   }))
+
+it('does not heal from a replica without quorum while its peer has not reported', () =>
+  runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, wait, world }) => {
+    const status = () => state().volumes.get('v')!.status
+    await createVolume('v', { replicas: 2 })
+    await wait(1_000)
+    const [stale = '', writer = ''] = status().replicas.map(({ node }) => node)
+    const backup = world.disk.clone()
+
+    const powerOn = faults.powerOff(stale)
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await wait(5_000)
+    faults.isolate(writer)
+    faults.restore(backup)
+    powerOn()
+    await wait(60_000)
+
+    const blocked = status().conditions.find(({ type }) => type === 'Healed')
+    expect(blocked?.message).toContain(`${writer} has not reported since the restore`)
+  }))

@@ -39,3 +39,23 @@ it('detaches a diskless writer that reboots beside a stale replica', () =>
     await run('AttachVolume', { ...ATTACH, node: 'n3' })
     await wait(5_000)
   }))
+
+it('records that healing discards what a fenced writer wrote alone', () =>
+  runScenario({ drbd: 8 }, async ({ createVolume, faults, run, state, until, wait }) => {
+    const status = () => state().volumes.get('v')!.status
+    await createVolume('v', { replicas: 2, nodes: ['n1', 'n2', 'n3'] })
+    const { node } = status().replicas[0]!
+    await run('AttachVolume', { ...ATTACH, node })
+    await wait(3_000)
+    faults.isolate(node)
+    await wait(10_000)
+
+    faults.powerOff(node)
+    await run('ConfirmNodeOff', { node, why: '' })
+    await until(() => status().move)
+    expect(status().discardingNode).toBe(node)
+
+    await until(() => !status().move)
+    faults.repair()
+    await until(() => status().replicas.length === 2)
+  }))

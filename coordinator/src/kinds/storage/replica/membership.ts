@@ -6,11 +6,12 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { isConnected } from './connections.ts'
+import { isConnected, isQuorate } from './connections.ts'
 import { replicasNewerThan } from './newer-data.ts'
 import { writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas } from './preconditions.ts'
 import { mayStillWrite } from './safety-rule.ts'
+import { isConfirmedOff, isLostBy } from './unreachable-node.ts'
 
 /** Why the voters cannot change, and the way out. */
 export interface MembershipObstacle {
@@ -23,6 +24,9 @@ export function whyMembershipFrozen(
   state: StateView,
   volume: Volume,
 ): MembershipObstacle | undefined {
+  const unreported = whyUnreported(state, volume)
+  if (unreported) return unreported
+
   const obstacles = usableReplicas(state, volume).map((one) => whyStale(state, volume, one))
   if (obstacles[0] && obstacles.every(Boolean)) return obstacles[0]
 
@@ -32,12 +36,18 @@ export function whyMembershipFrozen(
     mayStillWrite(state, volume, node)
 
   // A diskless node writes through whichever replica gains quorum first.
-  const hasWaitingClient = volume.status.replicas.some(
-    (one) => !isDiskful(one) && awaitsPromotion(one),
-  )
+  const client = volume.status.replicas.find((one) => !isDiskful(one) && awaitsPromotion(one))
+
+  // The replica that it wrote to last may have failed before it could report the others' absence.
+  const vanished =
+    client && usableReplicas(state, volume).find((one) => isLostBy(state, one, client))
+  if (vanished) {
+    return { problem: `${vanished.node} may have just failed`, remedy: 'try again shortly' }
+  }
+
   const isAboutToWrite = (one: Replica): boolean =>
     one.replication?.disk === 'UpToDate' &&
-    (awaitsPromotion(one) || (hasWaitingClient && isOnline(state, one.node)))
+    (awaitsPromotion(one) || (client !== undefined && isOnline(state, one.node)))
 
   return dataReplicas(volume)
     .filter(isAboutToWrite)
@@ -77,6 +87,24 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
 
   return {
     problem: `its vote counts while ${node} is offline and may still write`,
+    remedy: `bring ${node} back or, if it is powered off: keelson node confirm-off ${node}`,
+  }
+}
+
+/** After a restore, only quorum shows that a silent node has not written since the backup. */
+function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | undefined {
+  const copies = dataReplicas(volume)
+  const isAwaited = ({ node }: Replica): boolean =>
+    state.table('node').get(node)?.awaitsReport === true
+  const node = copies.find(
+    (one) => isAwaited(one) && !isConfirmedOff(state, volume, one.node),
+  )?.node
+  if (node === undefined || copies.some((one) => !isAwaited(one) && isQuorate(state, one))) {
+    return undefined
+  }
+
+  return {
+    problem: `${node} has not reported since the restore`,
     remedy: `bring ${node} back or, if it is powered off: keelson node confirm-off ${node}`,
   }
 }

@@ -43,15 +43,18 @@ export function connectedPeerOf(
  * although it counts as online until its heartbeat is overdue.
  */
 export function hasVanished(state: StateView, volume: Volume, own: Replica): boolean {
-  const hasLostIt = (peer: Replica): boolean =>
-    isReporting(state, peer) &&
-    isConnected(own, peer.node) &&
-    (peer.reportedAt ?? 0) > (own.reportedAt ?? 0) &&
-    peer.replication !== undefined
-
   return (
-    connectedPeerOf(state, volume, own.node) === undefined && volume.status.replicas.some(hasLostIt)
+    connectedPeerOf(state, volume, own.node) === undefined &&
+    volume.status.replicas.some((peer) => isLostBy(state, own, peer))
   )
+}
+
+/** Whether a peer's later report denies the connection that the replica last reported. */
+export function isLostBy(state: StateView, own: Replica, peer: Replica): boolean {
+  const isLater = isReporting(state, peer) && (peer.reportedAt ?? 0) > (own.reportedAt ?? 0)
+  if (!isLater || !peer.replication) return false
+
+  return isConnected(own, peer.node) && !isConnected(peer, own.node)
 }
 
 /** Whether the node has been offline too long to wait for. */

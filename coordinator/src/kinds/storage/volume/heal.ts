@@ -21,9 +21,11 @@ import { describeReplicaLocations } from '../replica/allocation.ts'
 import { longFailedPools } from '../replica/failed-pools.ts'
 import { findMovableReplica } from '../replica/move-source.ts'
 import { beginMove } from '../replica/move-start.ts'
+import { writesNeedQuorum } from '../replica/possible-writers.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { requireRemovable } from '../replica/removal.ts'
 import { restoreSpread } from '../replica/restore-spread.ts'
+import { findWriter } from '../replica/safety-rule.ts'
 import { reconcileTiebreaker } from '../replica/tiebreaker.ts'
 import { isConfirmedOff, isLongOffline, isNodeLost, isUsedOn } from '../replica/unreachable-node.ts'
 import {
@@ -277,7 +279,9 @@ function replace(draft: Draft, volume: Volume, node: string): string {
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
   // A replica that is parked while it is replaced cannot be attached; a node that is off needs no
   // attachment.
-  const freed = isConfirmedOff(state, volume, node) ? withoutAttachment(volume, node) : volume
+  const freed = isConfirmedOff(state, volume, node)
+    ? withoutFencedWriter(state, volume, node)
+    : volume
   const { operation } = beginMove(draft, freed, own, request)
   preemptOperations(
     draft,
@@ -286,6 +290,15 @@ function replace(draft: Draft, volume: Volume, node: string): string {
     `the replacement of the replica on ${node}`,
   )
   return operation
+}
+
+/** Fencing gives up what a node wrote alone without quorum. The record has to say so. */
+function withoutFencedWriter(state: StateView, volume: Volume, node: string): Volume {
+  const detached = withoutAttachment(volume, node)
+  const writer = findWriter(volume, node)
+  if (!writer || writesNeedQuorum(state, volume, writer)) return detached
+
+  return withStatus(detached, { discardingNode: volume.status.discardingNode ?? node })
 }
 
 function noteWhyNot(
