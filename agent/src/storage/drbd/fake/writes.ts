@@ -85,6 +85,8 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => 
     // Writes sent before the suspension still complete.
     if (item.sent && item.waiting.size === 0 && suspended.every((reason) => reason === 'user'))
       finish(item)
+    // No further event would resend a write that was lost with its link.
+    if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
   }
   for (const member of group.members.values())
     if (![...group.writes].some(({ primary, sent }) => primary === member && sent))
