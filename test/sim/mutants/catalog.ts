@@ -28,7 +28,7 @@ export const GUARDS = {
   isTransferred: coordinator('storage/replica/transfer', true),
   isConfirmedOff: coordinator('storage/replica/unreachable-node', true),
   hasVanished: coordinator('storage/replica/unreachable-node', false),
-  requireKnownWriters: coordinator('storage/volume/unrecorded-writers'),
+  requireKnownWriters: coordinator('storage/replica/unrecorded-writers'),
   requireUnused: coordinator('storage/volume/exclusive-access', []),
   areWritesReplicated: coordinator('storage/volume/exclusive-access', true),
   requireDualPrimarySafe: coordinator('storage/volume/attach-checks'),

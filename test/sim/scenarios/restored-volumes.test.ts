@@ -102,3 +102,18 @@ it('does not heal from a replica without quorum while its peer has not reported'
     const blocked = status().conditions.find(({ type }) => type === 'Healed')
     expect(blocked?.message).toContain(`${writer} has not reported since the restore`)
   }))
+
+it('puts no replica on a node that has not reported what it has', () =>
+  runScenario({ nodes: 4 }, async ({ attempt, createVolume, faults, run, wait, world }) => {
+    const add = { volume: 'v', node: 'n4', pool: '' }
+    await createVolume('v', { replicas: 3 })
+    const backup = world.disk.clone()
+    await run('AddReplica', add)
+    await wait(5_000)
+
+    faults.cutControl('n4')
+    faults.restore(backup)
+    await wait(8_000)
+
+    expect((await attempt('AddReplica', add))?.message).toContain('n4 has not reported')
+  }))

@@ -12,15 +12,15 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import {
+  hasUnrecordedWriter,
+  withUnrecordedWriter,
+} from '../../storage/replica/unrecorded-writers.ts'
+import {
   findReplica,
   putVolume,
   withoutAttachment,
   withStatus,
 } from '../../storage/replica/volume-record.ts'
-import {
-  hasUnrecordedWriter,
-  withUnrecordedWriter,
-} from '../../storage/volume/unrecorded-writers.ts'
 
 /** Runs before the node gets the restored desired state, which makes DRBD forget unknown peers. */
 export function decideRecoverReplica(

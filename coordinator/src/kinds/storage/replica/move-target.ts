@@ -28,6 +28,7 @@ import { findNode } from '../../common/lookup.ts'
 import { notPlaceable, refuseInvalid } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
 import { isEncryptedAtRest } from './encryption.ts'
+import { isUnrecordedWriter } from './unrecorded-writers.ts'
 import { withStatus } from './volume-record.ts'
 
 /** What is asked for. */
@@ -198,6 +199,12 @@ function findPlace(
  * data, or inherit its DRBD metadata and pass for up to date although no peer has tracked it.
  */
 function whyOccupied(state: StateView, volume: Volume, node: string): string | undefined {
+  // A pool lists such a copy only after its node has received the restored desired state.
+  if (state.table('node').get(node)?.awaitsReport) {
+    return `${node} has not reported since the restore`
+  }
+  if (isUnrecordedWriter(volume, node)) return `${node} may have a copy with newer writes`
+
   const isCopy = (entry: string): boolean =>
     entry.startsWith('volume ') && entry.endsWith(`(${contentUidOf(volume)})`)
   const pool = [...state.nodeIndex.poolsOn(node)].find((id) =>

@@ -10,6 +10,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { isCurrent } from '../replica/preconditions.ts'
+import { requireKnownWriters, withoutUnrecordedWriter } from '../replica/unrecorded-writers.ts'
 import {
   putVolume,
   requireAvailable,
@@ -20,7 +21,6 @@ import {
 import { requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
 import { isWriterFenced, refuseUnreachableWriter, requireUnused } from './exclusive-access.ts'
-import { requireKnownWriters, withoutUnrecordedWriter } from './unrecorded-writers.ts'
 import { writerElsewhere } from './writers.ts'
 
 /** Attaches a volume to a node. */

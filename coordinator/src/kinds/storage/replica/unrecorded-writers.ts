@@ -5,9 +5,9 @@
 import { setCondition, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
-import { isConfirmedOff } from '../replica/unreachable-node.ts'
-import { withStatus } from '../replica/volume-record.ts'
+import { dataReplicas } from './preconditions.ts'
+import { isConfirmedOff } from './unreachable-node.ts'
+import { withStatus } from './volume-record.ts'
 
 /** The type of a condition, which ends with the node's name. */
 const UNRECORDED_WRITER = 'UnrecordedWriter.'
@@ -28,6 +28,11 @@ export function withUnrecordedWriter(volume: Volume, node: string, now: number):
 /** Whether the volume has that mark. */
 export function hasUnrecordedWriter({ status }: Volume): boolean {
   return status.conditions.some(({ type }) => type.startsWith(UNRECORDED_WRITER))
+}
+
+/** Whether the volume has that mark for the node. */
+export function isUnrecordedWriter({ status }: Volume, node: string): boolean {
+  return status.conditions.some(({ type }) => type === UNRECORDED_WRITER + node)
 }
 
 /** The volume without the mark of one node, or of all. */
