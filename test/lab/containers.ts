@@ -18,6 +18,9 @@ const SUBNET = '192.0.2'
 const BUSY_MACHINE =
   'ETCD_HEARTBEAT_INTERVAL=400 ETCD_ELECTION_TIMEOUT=4000 KEELSON_LEASE_SECONDS=8'
 
+/** This process's groups in the controllers of cgroup v1, so that their limits keep applying. */
+const CONTROLLERS = `$(awk -F: '$2 ~ /^[^=]+$/ { print "/sys/fs/cgroup/" $2 $3 }' /proc/${process.pid}/cgroup)`
+
 /** One server. */
 export interface Container {
   readonly name: string
@@ -66,6 +69,8 @@ export interface ContainerOptions {
   readonly image?: string
   /** Adds QEMU and a masked libvirtd to the default image. */
   readonly libvirt?: boolean
+  /** Gives each server the cgroups, system calls and directories that a kubelet needs. */
+  readonly kubelet?: boolean
   /** The program that `run` starts; the default is this checkout's CLI. */
   readonly cli?: string
 }
@@ -74,6 +79,7 @@ interface Site {
   readonly directory: string
   readonly namespace: string
   readonly image: string
+  readonly kubelet: boolean
 }
 
 async function output(file: string, ...args: readonly string[]): Promise<string> {
@@ -94,7 +100,7 @@ export async function startContainers(options: ContainerOptions): Promise<Contai
     ))
   const directory = await mkdtemp('/var/tmp/keelson-')
   const namespace = basename(directory)
-  const site: Site = { directory, namespace, image }
+  const site: Site = { directory, namespace, image, kubelet: options.kubelet ?? false }
   const key = await shell(`cd ${directory}
     mkdir -p .ssh .config/keelson
     for key in .ssh/id_ed25519 host-key; do ssh-keygen -q -t ed25519 -N '' -f $key; done
@@ -161,7 +167,12 @@ function createContainer(
   const namespace = `${site.namespace}-${name}`
   const directory = join(site.directory, name)
   const root = join(directory, 'root')
-  const cgroups = `$(findmnt -nt cgroup2 -o TARGET | head -n 1) $(findmnt -nt cgroup -O name=systemd -o TARGET)`
+  const cgroups = `$(findmnt -nt cgroup2 -o TARGET | head -n 1) $(findmnt -nt cgroup -O name=systemd -o TARGET) ${site.kubelet ? CONTROLLERS : ''}`
+  // Neither containerd nor the kubelet can keep its state on an overlay.
+  const binds = ['containerd', 'kubelet'].map(
+    (part) => `--bind ${directory}/${part}:/var/lib/${part}`,
+  )
+  const kubeletFlags = site.kubelet ? `${binds.join(' ')} --system-call-filter='@keyring bpf'` : ''
   let nspawn: ChildProcess | undefined
   let exited: Promise<unknown> = Promise.resolve()
 
@@ -184,10 +195,14 @@ function createContainer(
   async function boot(): Promise<void> {
     // It gets a cgroup instead of a systemd scope, because this machine may not run systemd.
     const script = `exec >${directory}/console.log 2>&1
-      for top in ${cgroups}; do mkdir -p $top/${namespace}; echo $$ >$top/${namespace}/cgroup.procs; done
+      for top in ${cgroups}; do
+        mkdir -p $top/${namespace}
+        [ ! -e $top/cpuset.mem_exclusive ] || cp $top/cpuset.cpus $top/cpuset.mems $top/${namespace}
+        echo $$ >$top/${namespace}/cgroup.procs
+      done
       exec systemd-nspawn --boot --directory ${root} --machine ${namespace} --keep-unit --register=no \\
         --network-namespace-path /run/netns/${namespace} --link-journal=no \\
-        --capability=CAP_NET_ADMIN --resolv-conf=off --console=read-only`
+        --capability=CAP_NET_ADMIN --resolv-conf=off --console=read-only ${kubeletFlags}`
     await removeCgroups()
     nspawn = spawn('sh', ['-ec', script], { stdio: 'ignore' })
     exited = once(nspawn, 'exit')
@@ -218,6 +233,7 @@ function createContainer(
     await remove()
     await shell(`mkdir -p ${root} ${directory}/upper ${directory}/work
       cd ${directory}
+      mkdir containerd kubelet
       mount -t overlay overlay -o lowerdir=${site.image},upperdir=upper,workdir=work,volatile root
       echo ${name} >${root}/etc/hostname
       echo 127.0.0.1 localhost >${root}/etc/hosts

@@ -162,6 +162,12 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./app/index.ts')).app,
   },
   {
+    name: 'platform',
+    summary: 'install Kubernetes on the nodes',
+    heading: 'Tenants:',
+    load: async () => (await import('./platform/index.ts')).platform,
+  },
+  {
     name: 'bundle',
     summary: 'install bundles of Kubernetes add-ons with Flux',
     heading: 'Tenants:',

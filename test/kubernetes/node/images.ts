@@ -33,6 +33,12 @@ interface Node {
   exec(...command: readonly string[]): Promise<string>
 }
 
+/** Where an OCI layout is built, and what becomes of it. */
+interface Target {
+  readonly directory: string
+  accept(layout: string): Promise<unknown>
+}
+
 /** What a new layer is added to. */
 interface Base {
   readonly config: object
@@ -49,11 +55,31 @@ const BASE_FILES = `
 
 /** Builds and imports an image, unless the node has one from the same spec and files. */
 export async function addImage(node: Node, spec: ImageSpec): Promise<void> {
-  const { cmd, conda, entrypoint, env, files = {}, name, path = [], script = '', user } = spec
+  const { files = {}, name } = spec
   const times = Object.values(files).map((file) => statSync(file).mtimeMs)
   const key = hash('sha256', JSON.stringify([spec, times]))
   if (await node.exec('ctr', 'images', 'list', '--quiet', `labels.spec==${key}`)) return
 
+  await buildImage(nodeTarget(node), spec)
+  await node.exec('ctr', 'images', 'label', name, `spec=${key}`)
+}
+
+/** Builds an image as an OCI archive. */
+export function saveImage(archive: string, spec: ImageSpec): Promise<void> {
+  const accept = (layout: string) => runCommand('tar', ['-cf', archive, '-C', layout, '.'])
+  return buildImage({ directory: dirname(archive), accept }, spec)
+}
+
+function nodeTarget(node: Node): Target {
+  const script = 'tar -cf - -C "$0" . | ctr images import -'
+  return {
+    directory: join(node.root, 'tmp'),
+    accept: (layout) => node.exec('sh', '-c', script, `/${relative(node.root, layout)}`),
+  }
+}
+
+async function buildImage(target: Target, spec: ImageSpec): Promise<void> {
+  const { cmd, conda, entrypoint, env, files = {}, name, path = [], script = '', user } = spec
   const prepare = async (program: string, packages: readonly string[]) =>
     (await runCommand(join(import.meta.dirname, program), packages)).trim()
   // Programs from conda-forge use the system's C library.
@@ -72,11 +98,10 @@ export async function addImage(node: Node, spec: ImageSpec): Promise<void> {
     User: user?.toString(),
     WorkingDir: spec.workingDirectory,
   }
-  await importLayer(node, name, { config, layers: [], diffIds: [] }, async (cwd) => {
+  await importLayer(target, name, { config, layers: [], diffIds: [] }, async (cwd) => {
     await copyInto(cwd, content)
     await runCommand('bash', ['-ec', `${BASE_FILES}\n${script}`], { cwd })
   })
-  await node.exec('ctr', 'images', 'label', name, `spec=${key}`)
 }
 
 /** Imports `name` as the node's image `from` with more files, and changes to its OCI config. */
@@ -96,7 +121,7 @@ export async function extendImage(
   const { config, rootfs } = await read(manifest.config.digest)
   Object.assign(config, overrides)
   const base = { config, layers: manifest.layers, diffIds: rootfs.diff_ids }
-  await importLayer(node, name, base, (directory) => copyInto(directory, files))
+  await importLayer(nodeTarget(node), name, base, (directory) => copyInto(directory, files))
 }
 
 async function copyInto(root: string, files: Readonly<Record<string, string>>): Promise<void> {
@@ -109,12 +134,12 @@ async function copyInto(root: string, files: Readonly<Record<string, string>>): 
 
 /** Imports an OCI layout that holds one layer; containerd already has those of the base. */
 async function importLayer(
-  node: Node,
+  target: Target,
   name: string,
   base: Base,
   fill: (directory: string) => Promise<void>,
 ): Promise<void> {
-  await using work = await mkdtempDisposable(join(node.root, 'tmp/image-'))
+  await using work = await mkdtempDisposable(join(target.directory, 'image-'))
   const at = (path: string) => join(work.path, path)
   for (const path of ['root', 'oci/blobs/sha256']) await mkdir(at(path), { recursive: true })
   async function addBlob(type: string, json?: object) {
@@ -141,6 +166,5 @@ async function importLayer(
   const manifests = [{ ...manifest, annotations: { 'io.containerd.image.name': name } }]
   await writeFile(at('oci/index.json'), JSON.stringify({ schemaVersion: 2, manifests }))
   await writeFile(at('oci/oci-layout'), JSON.stringify({ imageLayoutVersion: '1.0.0' }))
-  const onNode = `/${relative(node.root, at('oci'))}`
-  await node.exec('sh', '-c', 'tar -cf - -C "$0" . | ctr images import -', onNode)
+  await target.accept(at('oci'))
 }

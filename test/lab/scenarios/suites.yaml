@@ -110,6 +110,12 @@
   versions: [systemd-container]
   leavesOut: Kernel modules, IPv6, `sudo`, default election timeouts
 
+- integration: Kubernetes installation
+  suites: [platform]
+  real: kubeadm, containerd, etcd, kube-router and CloudNativePG in containers
+  versions: [systemd-container]
+  leavesOut: Upstream downloads and images, DRBD, cgroup v2, AppArmor, reboots, traffic of VMs
+
 - integration: Watchdog service
   suites: [watchdog]
   real: systemd in a container

@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { createAuthority, issueEtcdCertificate, parseBundle } from '@keelson/shared/pki'
 import { type Clock, systemRng } from '@keelson/shared/runtime'
-import { runOn, writeFiles } from '../host/index.ts'
+import { type RemoteFile, runOn, writeFiles } from '../host/index.ts'
 import type { ControlPlaneServer } from './inspect.ts'
 import { ETCD_CONFIG, ETCD_DATA, ETCD_PEER_PORT, ETCDCTL, etcdUrl } from './layout.ts'
 
@@ -30,6 +30,25 @@ export async function configureEtcd(
   clock: Clock,
 ): Promise<void> {
   const { address } = server
+  await runOn(
+    server,
+    `getent passwd keelson >/dev/null ||
+      useradd --system --user-group --home-dir /var/lib/keelson --shell /usr/sbin/nologin keelson`,
+  )
+  await writeFiles(server, [
+    ...(await etcdCertificateFiles(ETCD_CONFIG, address, authorityPem, clock)),
+    { path: ETCDCTL, content: renderEtcdctl(address), mode: '755' },
+    { path: `${ETCD_CONFIG}/etcd.env`, content: renderSettings(server), mode: '644' },
+  ])
+}
+
+/** A member's new key and certificate with the CA, as `renew-etcd-cert` expects them. */
+export async function etcdCertificateFiles(
+  directory: string,
+  address: string,
+  authorityPem: string,
+  clock: Clock,
+): Promise<RemoteFile[]> {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const keyPem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
   const certificate = await issueEtcdCertificate(
@@ -37,28 +56,26 @@ export async function configureEtcd(
     { address, keyPem },
     { clock, rng: systemRng },
   )
-  await runOn(
-    server,
-    `getent passwd keelson >/dev/null ||
-      useradd --system --user-group --home-dir /var/lib/keelson --shell /usr/sbin/nologin keelson`,
-  )
-  await writeFiles(server, [
-    { path: `${ETCD_CONFIG}/ca.key`, content: authorityPem, mode: '600' },
-    { path: `${ETCD_CONFIG}/ca.pem`, content: trustBundle(authorityPem), mode: '644' },
-    { path: `${ETCD_CONFIG}/member.key`, content: keyPem, mode: '640', group: 'keelson' },
-    { path: `${ETCD_CONFIG}/member.pem`, content: certificate, mode: '644' },
-    { path: ETCDCTL, content: renderEtcdctl(address), mode: '755' },
-    { path: `${ETCD_CONFIG}/etcd.env`, content: renderSettings(server), mode: '644' },
+
+  return [
+    { path: `${directory}/ca.key`, content: authorityPem, mode: '600' },
+    { path: `${directory}/ca.pem`, content: trustBundle(authorityPem), mode: '644' },
+    { path: `${directory}/member.key`, content: keyPem, mode: '640', group: 'keelson' },
+    { path: `${directory}/member.pem`, content: certificate, mode: '644' },
+  ]
+}
+
+/** The settings that require mTLS of clients and peers, with the files of a directory. */
+export function etcdTlsSettings(directory: string): string[] {
+  return ['ETCD', 'ETCD_PEER'].flatMap((prefix) => [
+    `${prefix}_CERT_FILE=${directory}/member.pem`,
+    `${prefix}_KEY_FILE=${directory}/member.key`,
+    `${prefix}_TRUSTED_CA_FILE=${directory}/ca.pem`,
+    `${prefix}_CLIENT_CERT_AUTH=true`,
   ])
 }
 
 function renderSettings({ address, name, role }: ControlPlaneServer): string {
-  const tls = ['ETCD', 'ETCD_PEER'].flatMap((prefix) => [
-    `${prefix}_CERT_FILE=${ETCD_CONFIG}/member.pem`,
-    `${prefix}_KEY_FILE=${ETCD_CONFIG}/member.key`,
-    `${prefix}_TRUSTED_CA_FILE=${ETCD_CONFIG}/ca.pem`,
-    `${prefix}_CLIENT_CERT_AUTH=true`,
-  ])
   return [
     '# Written by keelson. For your own settings, run: systemctl edit keelson-etcd',
     `KEELSON_ADDRESS=${address}`,
@@ -75,7 +92,7 @@ function renderSettings({ address, name, role }: ControlPlaneServer): string {
     'ETCD_LOGGER=zap',
     // A server with several addresses may connect from one that is not in its certificate.
     'ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true',
-    ...tls,
+    ...etcdTlsSettings(ETCD_CONFIG),
     '',
   ].join('\n')
 }

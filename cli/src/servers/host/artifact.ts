@@ -31,7 +31,13 @@ export async function findArtifact(
   given: string | undefined,
   packer: Packer,
 ): Promise<Artifact> {
-  const file = given ? resolve(session.terminal.directory, given) : await pack(session, packer)
+  return readArtifact(
+    given ? resolve(session.terminal.directory, given) : await pack(session, packer),
+  )
+}
+
+/** Hashes a file. Raises INVALID_ARGUMENT if it cannot be read. */
+export async function readArtifact(file: string): Promise<Artifact> {
   const hash = createHash('sha256')
   try {
     for await (const chunk of createReadStream(file)) hash.update(chunk)

@@ -106,36 +106,38 @@ function checkDirectory(path: string): string {
 }
 
 /** Adds the answers of a YAML file whose keys are flag names. Flags override the file. */
-export async function withAnswersFile(
-  given: Answers,
+export async function withAnswersFile<A extends object>(
+  given: A,
   file: string,
   terminal: Terminal,
-): Promise<Answers> {
+  keys: Flags = FILE_KEYS,
+): Promise<A> {
   const path = resolve(terminal.directory, file)
   const content = await readDocument(path, file)
+  const example = keys.servers ? 'servers: [ssh://a, ssh://b, ssh://c]' : 'FLAG: VALUE'
   if (typeof content !== 'object' || content === null || Array.isArray(content))
-    throw usageError(`${file} must be a mapping, such as "servers: [ssh://a, ssh://b, ssh://c]"`)
+    throw usageError(`${file} must be a mapping, such as "${example}"`)
   const locate = (named: string): string =>
     named.startsWith('~/')
       ? join(terminal.homeDirectory, named.slice(2))
       : resolve(dirname(path), named)
-  const answers: Record<string, unknown> = { ...given }
+  const answers: Record<string, unknown> = Object.fromEntries(Object.entries(given))
   for (const [key, value] of Object.entries(content)) {
     const name = key.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
-    if (!Object.hasOwn(FILE_KEYS, name))
+    if (!Object.hasOwn(keys, name))
       throw usageError(
         `${file}: unknown key "${key}"`,
-        'the keys are "servers" and the setup flags',
+        `the keys are ${keys.servers ? '"servers" and ' : ''}the setup flags`,
       )
     try {
-      const parsed = parseValue(FILE_KEYS[name]!, value, locate)
+      const parsed = parseValue(keys[name]!, value, locate)
       if (isAbsent(answers[name])) answers[name] = parsed
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
       throw usageError(`${file}: ${key}: ${error.message}`)
     }
   }
-  return answers as Answers
+  return answers as A
 }
 
 function isAbsent(value: unknown): boolean {

@@ -117,6 +117,28 @@ export async function protectSubnets(host: RemoteHost, subnets: readonly string[
   await writeRules(host, extended)
 }
 
+/** Lets the NAT rules forward the traffic of the pods' bridge, or without one, no longer. */
+export async function forwardPodTraffic(
+  host: RemoteHost,
+  bridge: string | undefined,
+): Promise<void> {
+  const rules = await host.run(`[ ! -e ${RULES_FILE} ] || cat ${RULES_FILE}`)
+  const anchor = `oifname "${NAT_INTERFACE}" drop\n`
+  if (bridge && rules.includes('policy drop') && !rules.includes(anchor))
+    throw new KeelsonError('FAILED_PRECONDITION', `${RULES_FILE} would drop the traffic of pods`, {
+      details: [`restore this line in its forward chain: ${anchor.trim()}`],
+    })
+
+  // The last match is for Services whose pod is on another node.
+  const matches = bridge ? [`iifname "${bridge}"`, `oifname "${bridge}"`, 'ct status dnat'] : []
+  const added = matches.map((match) => `    ${match} accept comment "pods"\n`).join('')
+  const changed = rules.replace(/^.* comment "pods"\n/gm, '').replace(anchor, anchor + added)
+  if (changed === rules) return
+
+  await host.run('PATH=$PATH:/usr/sbin nft -f -', { input: changed })
+  await writeRules(host, changed)
+}
+
 /** Removes the link and its rules, and turns forwarding off if only they needed it. */
 export async function removeHostNat(host: RemoteHost): Promise<void> {
   await host.run(`[ -e ${RULES_FILE} ] || exit 0

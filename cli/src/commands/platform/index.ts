@@ -1,0 +1,12 @@
+/** `keelson platform`: Kubernetes for managed apps, on the cluster's own servers. */
+import type { VerbGroup } from '../../verb/index.ts'
+import { install } from './install.ts'
+import { kubeconfig } from './kubeconfig.ts'
+import { remove } from './remove.ts'
+
+/** The noun. */
+export const platform: VerbGroup = {
+  name: 'platform',
+  summary: 'install Kubernetes on the nodes',
+  verbs: [install, kubeconfig, remove],
+}

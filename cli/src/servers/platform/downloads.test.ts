@@ -1,0 +1,46 @@
+import { hash } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { expect, it } from 'vitest'
+import type { Session } from '../../verb/index.ts'
+import { fetchDownloads } from './downloads.ts'
+import { PINS } from './pins.ts'
+
+it('takes files from a mirror only with their checksums, and caches the intact ones', async () => {
+  const requested: string[] = []
+  await using server = createServer(({ url = '' }, response) => {
+    requested.push(url)
+    response.end(basename(url))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const mirror = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+
+  await using home = await mkdtempDisposable(join(tmpdir(), 'keelson-'))
+  const terminal = {
+    directory: home.path,
+    homeDirectory: home.path,
+    env: {},
+    signal: new AbortController().signal,
+  }
+  const session = { terminal, progress: { show: () => undefined } } as unknown as Session
+  const fetchWith = (checksums?: string) =>
+    fetchDownloads(session, { checksums, from: undefined, mirror })
+
+  await expect(fetchWith()).rejects.toMatchObject({
+    details: PINS.map(({ sha256 }) => expect.stringContaining(`not ${sha256}`)),
+  })
+
+  const lines = PINS.map(({ url }) => `${hash('sha256', basename(url))} *./${basename(url)}\r\n`)
+  await writeFile(join(home.path, 'sums'), `\ufeff${lines.join('')}`)
+  const { file } = (await fetchWith('sums')).programs[0]!
+
+  await writeFile(file, 'damaged')
+  requested.length = 0
+  await fetchWith('sums')
+  expect(requested).toEqual([PINS[0]!.url.replace('https:/', '')])
+  expect(await readFile(file, 'utf8')).toBe('kubeadm')
+})

@@ -1,0 +1,14 @@
+/**
+ * Installs upstream Kubernetes and Keelson's Kubernetes layer on a cluster's servers over SSH. Each
+ * step inspects the server first, so an interrupted command continues when it is repeated.
+ */
+export * from './answers.ts'
+export * from './checks.ts'
+export * from './downloads.ts'
+export * from './install.ts'
+export { readAdminKubeconfig } from './kubeadm.ts'
+export { revokeLayerTokens } from './layer.ts'
+export * from './pins.ts'
+export * from './plan.ts'
+export * from './removal.ts'
+export * from './survey.ts'

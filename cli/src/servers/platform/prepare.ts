@@ -1,0 +1,164 @@
+/** Gives a server the programs, settings and services that kubeadm expects. */
+import { createReadStream } from 'node:fs'
+import type { Session } from '../../verb/index.ts'
+import { ensurePackages, readSystemdFile, runOn, writeFiles } from '../host/index.ts'
+import { forwardPodTraffic } from '../setup/index.ts'
+import type { Downloads, Installable } from './downloads.ts'
+import {
+  CONFIG,
+  CONTROL_PORTS,
+  CONTROL_UNITS,
+  CTR,
+  POD_BRIDGE,
+  PROGRAMS,
+  UNITS,
+  WORKER_PORTS,
+  WORKER_UNITS,
+} from './layout.ts'
+import { PAUSE_IMAGE } from './pins.ts'
+import { isControlNode } from './plan.ts'
+import type { PlatformPlan, PlatformServer } from './survey.ts'
+
+const PACKAGES = ['curl', 'haproxy', 'ipset', 'iptables', 'nftables']
+
+const CONTAINERD = `# Written by keelson. Put your own settings in the imported directory.
+version = 3
+imports = ["/etc/containerd/conf.d/*.toml"]
+
+[plugins."io.containerd.cri.v1.images"]
+pinned_images.sandbox = "${PAUSE_IMAGE}"
+registry.config_path = "/etc/containerd/certs.d"
+
+[plugins."io.containerd.cri.v1.runtime"]
+device_ownership_from_security_context = true
+cni.bin_dirs = ["${PROGRAMS}/cni"]
+
+[plugins."io.containerd.cri.v1.runtime".containerd.runtimes.runc]
+runtime_type = "io.containerd.runc.v2"
+options.SystemdCgroup = true
+`
+
+const POD_NETWORK = {
+  cniVersion: '0.4.0',
+  name: 'pods',
+  plugins: [
+    {
+      type: 'bridge',
+      bridge: POD_BRIDGE,
+      isDefaultGateway: true,
+      hairpinMode: true,
+      ipam: { type: 'host-local', dataDir: '/run/cni-addresses' },
+    },
+  ],
+}
+
+/** Never restarts a running service. `firewall` is the text of the nftables rules. */
+export async function prepareServer(
+  { progress }: Session,
+  server: PlatformServer,
+  plan: PlatformPlan,
+  downloads: Downloads,
+  firewall: string,
+): Promise<void> {
+  progress.note('installing packages and programs')
+  await ensurePackages(server.host, PACKAGES, progress.show)
+  // A node keeps the programs with which it joined.
+  if (!server.survey.hasJoined) await deliver(server, downloads.programs)
+
+  progress.note('starting containerd')
+  await writeSettings(server, plan, firewall)
+  await runOn(
+    server,
+    `[ -d /proc/sys/net/bridge ] || modprobe br_netfilter
+    nft -f ${CONFIG}/firewall.nft
+    sysctl -q -p /etc/sysctl.d/keelson-kubernetes.conf
+    mkdir -p /etc/kubelet.conf.d
+    systemctl enable -q ${WORKER_UNITS.join(' ')}
+    systemctl start keelson-kubernetes-firewall keelson-kubernetes-proxy containerd`,
+  )
+  await forwardPodTraffic(server.host, POD_BRIDGE)
+
+  // Pinned, because the kubelet would delete unused images that it cannot pull again.
+  const install = `${CTR} images import --label io.cri-containerd.pinned=pinned $file`
+  if (downloads.images.length > 0) progress.note('importing images')
+  await deliver(
+    server,
+    downloads.images.map((image) => ({ ...image, install })),
+  )
+}
+
+/** Uploads, verifies and installs the files that the server has not installed yet. */
+export async function deliver(
+  server: PlatformServer,
+  files: readonly Installable[],
+): Promise<void> {
+  const installed = await runOn(
+    server,
+    `mkdir -p ${PROGRAMS}; cd ${PROGRAMS}; mkdir -p bin cni installed; ls installed`,
+  )
+
+  for (const { digest, file, install } of files) {
+    if (installed.includes(digest)) continue
+
+    await server.host.run(`cd ${PROGRAMS} && rm -f incoming && cat >incoming`, {
+      input: createReadStream(file),
+    })
+    await runOn(
+      server,
+      `cd ${PROGRAMS}
+      file=incoming
+      echo "${digest}  $file" | sha256sum --check --quiet >&2
+      ${install} >/dev/null
+      rm $file
+      sync -f .
+      touch installed/${digest}`,
+    )
+  }
+}
+
+async function writeSettings(
+  server: PlatformServer,
+  plan: PlatformPlan,
+  firewall: string,
+): Promise<void> {
+  const files: Record<string, string> = {
+    [`${CONFIG}/containerd.toml`]: CONTAINERD,
+    [`${CONFIG}/firewall.nft`]: firewall,
+    [`${CONFIG}/haproxy.cfg`]: renderApiProxy(plan),
+    '/etc/modules-load.d/keelson-kubernetes.conf': 'br_netfilter\noverlay\n',
+    '/etc/sysctl.d/keelson-kubernetes.conf':
+      'net.ipv4.ip_forward = 1\nnet.bridge.bridge-nf-call-iptables = 1\nnet.bridge.bridge-nf-call-ip6tables = 1\n',
+  }
+
+  for (const unit of [...WORKER_UNITS, ...(isControlNode(plan, server) ? CONTROL_UNITS : [])])
+    files[`${UNITS}/${unit}`] = await readSystemdFile(`kubernetes/${unit}`)
+
+  // kube-router adds the node's pod subnet to this file later.
+  const cniFile = '/etc/cni/net.d/10-kuberouter.conflist'
+  if (await runOn(server, `[ -s ${cniFile} ] || echo missing`))
+    files[cniFile] = JSON.stringify(POD_NETWORK)
+
+  await writeFiles(
+    server,
+    Object.entries(files).map(([path, content]) => ({ path, content, mode: '644' })),
+  )
+}
+
+/** Every node reaches any working API server through its own loopback address. */
+function renderApiProxy({ controlPlane }: PlatformPlan): string {
+  const servers = controlPlane.map(
+    ({ address, name }) => `  server ${name} ${address}:${CONTROL_PORTS.api}\n`,
+  )
+
+  return `global
+  maxconn 1000
+
+listen kubernetes
+  bind 127.0.0.1:${WORKER_PORTS.apiProxy}
+  timeout connect 3s
+  timeout client 4h
+  timeout server 4h
+  option redispatch 1
+  default-server check on-marked-down shutdown-sessions
+${servers.join('')}`
+}

@@ -1,0 +1,74 @@
+/** Builds a directory for `platform install --from`, with other builds of the upstream files. */
+import { mkdir } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { KUBERNETES_VERSION, PAUSE_IMAGE, PINS } from '../../cli/src/servers/index.ts'
+import { runCommand } from '../kubernetes/node/command.ts'
+import { type ImageSpec, saveImage } from '../kubernetes/node/images.ts'
+import { BUSYBOX, PAUSE, programImage, sidecarImages } from '../kubernetes/node/stand-ins.ts'
+import { suppliedPart } from '../kubernetes/operators/supplied-parts.ts'
+import { kubernetesProgram } from '../kubernetes/programs.ts'
+
+const CONTAINERD = ['containerd', 'containerd-shim-runc-v2', 'ctr']
+
+/** The programs that KEELSON_PARTS must have. */
+export const PLATFORM_PARTS: readonly string[] = [...CONTAINERD, 'etcd', 'kube-router']
+
+const NETWORK_TOOLS = {
+  debian: ['ipset', 'iptables'],
+  script:
+    'for tool in ip{,6}tables{,-save,-restore}; do ln -s xtables-nft-multi usr/sbin/$tool; done',
+}
+
+const COREDNS: ImageSpec = {
+  name: 'registry.k8s.io/coredns/coredns:v1.12.1',
+  conda: ['coredns'],
+  // This older version lacks a cache option in kubeadm's Corefile.
+  entrypoint: [
+    'sh',
+    '-c',
+    'grep -v disable $1 >/dev/shm/Corefile; exec coredns -conf /dev/shm/Corefile',
+  ],
+}
+
+async function kubernetesImage(program: string): Promise<ImageSpec> {
+  return {
+    name: `registry.k8s.io/${program}:${KUBERNETES_VERSION}`,
+    debian: ['libc6'],
+    files: { [`/usr/local/bin/${program}`]: await kubernetesProgram(program) },
+  }
+}
+
+function pinnedName(prefix: string): string {
+  return PINS.map(({ url }) => basename(url)).find((name) => name.startsWith(prefix))!
+}
+
+/** Also writes the file SHA256SUMS, for --checksums. */
+export async function buildDownloads(directory: string): Promise<void> {
+  await mkdir(join(directory, 'images'), { recursive: true })
+  const programs = await Promise.all(['kubeadm', 'kubectl', 'kubelet'].map(kubernetesProgram))
+  const script = `ln -s ${programs.join(' ')} .
+    ln -s /usr/sbin/runc ${pinnedName('runc')}
+    pack() { tar -I 'gzip -1' -chf "$@"; }
+    pack ${pinnedName('cni')} -C /usr/lib/cni bridge host-local loopback
+    pack ${pinnedName('containerd')} -C ${suppliedPart('.')} --transform 's,^,bin/,' ${CONTAINERD.join(' ')}
+    pack ${pinnedName('etcd')} -C ${suppliedPart('.')} --transform 's,^,release/,' etcd
+    sha256sum ${PINS.map(({ url }) => basename(url)).join(' ')} >SHA256SUMS`
+  await runCommand('bash', ['-ec', script], { cwd: directory })
+
+  const images: ImageSpec[] = [
+    ...(await Promise.all(
+      ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'].map(kubernetesImage),
+    )),
+    { ...(await kubernetesImage('kube-proxy')), ...NETWORK_TOOLS },
+    {
+      ...programImage('docker.io/cloudnativelabs/kube-router:v2.11.1', suppliedPart('kube-router')),
+      ...NETWORK_TOOLS,
+    },
+    ...(await sidecarImages()).filter(({ name }) => !name.includes('snapshotter')),
+    { ...PAUSE, name: PAUSE_IMAGE },
+    COREDNS,
+    BUSYBOX,
+  ]
+  for (const image of images)
+    await saveImage(join(directory, 'images', `${basename(image.name).split(':')[0]}.tar`), image)
+}
