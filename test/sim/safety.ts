@@ -96,6 +96,11 @@ function createDurabilityCheck(world: World): (history: WriteHistory) => void {
     if (known?.writes === writes && known.hosts === hosts && known.copies.every(isUnchanged)) return
 
     const copies = copiesOf(history, hosts)
+    // A restored cluster state can create a volume again that the administrator has deleted.
+    if (copies.length === 0 && [...history.uids].every((uid) => journal.deletable.has(uid))) {
+      history.acknowledged.clear()
+    }
+
     const missing = missingWrites(history, copies[0]?.content ?? new Map())
     evidence.set(history, {
       writes,

@@ -84,7 +84,7 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => 
     if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
     // Writes sent before the suspension still complete.
     if (item.sent && item.waiting.size === 0 && suspended.every((reason) => reason === 'user'))
-      finish(item)
+      finish(group, item)
     // No further event would resend a write that was lost with its link.
     if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
   }
@@ -169,9 +169,10 @@ function apply(item: PendingWrite, member: Member): void {
     if (role === 'Diskful') dirtyBlocksFor(data, node).blocks.add(item.offset)
 }
 
-function finish(item: PendingWrite): void {
-  const { done, offset } = item
-  if (![...done].some(isUpToDate)) {
+function finish(group: ReplicaGroup, item: PendingWrite): void {
+  const { done, offset, primary } = item
+  const reachable = [primary, ...connectedTo(group, primary)]
+  if (!reachable.some((member) => done.has(member) && isUpToDate(member))) {
     // All replicas that had the write are gone, so it is resent to those that now have the data.
     item.sent = undefined
     return
