@@ -109,6 +109,11 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
       'agent',
     ]),
     script('chaos', 'node test/chaos/main.ts --minutes 1 --seed 1', ['chaos', 'coordinator']),
+    script('overlapping-faults', 'node --max-semi-space-size=64 test/sim/main.ts --seeds 40', [
+      'simulation',
+      'coordinator',
+      'agent',
+    ]),
     script('simulation', 'node test/sim/main.ts --mix sequential --seeds 20', [
       'simulation',
       'coordinator',

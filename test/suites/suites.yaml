@@ -92,7 +92,7 @@
   leavesOut: Real DRBD
 
 - integration: Node loss
-  suites: [simulation, long/simulation, long/storage-simulation, long/mutants, long/status-simulation, long/operation-matrix]
+  suites: [simulation, overlapping-faults, long/simulation, long/storage-simulation, long/mutants, long/status-simulation, long/operation-matrix]
   real: Keelson's logic
   simulated: DRBD, disks, network, time
   versions: [node]
