@@ -59,3 +59,24 @@ it('records that healing discards what a fenced writer wrote alone', () =>
     faults.repair()
     await until(() => status().replicas.length === 2)
   }))
+
+it('trusts no majority beside a writer that was alone when quorum was turned on', () =>
+  runScenario({}, async ({ attempt, createVolume, faults, run, state, until, wait }) => {
+    const attach = { volume: 'data', sharedMs: 0, force: false }
+    const powerOn = faults.powerOff('n3')
+    await wait(10_000)
+    await createVolume('data', { replicas: 2 })
+    await wait(2_000)
+
+    faults.cutReplication('n1')
+    await wait(2_000)
+    powerOn()
+    await until(() => state().volumes.get('data')!.status.replicas.length === 3)
+    await wait(2_000)
+
+    await run('AttachVolume', { ...attach, node: 'n1' })
+    await wait(5_000)
+    await run('DetachVolume', { volume: 'data', node: 'n1' })
+    await wait(2_000)
+    expect((await attempt('AttachVolume', { ...attach, node: 'n2' }))?.message).toMatch('outdated')
+  }))

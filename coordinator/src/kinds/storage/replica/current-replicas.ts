@@ -18,7 +18,7 @@ import {
   unsentBytes,
 } from './connections.ts'
 import { hasAcknowledged, isFresh, isReporting } from './epochs.ts'
-import { holdsMajority, writesNeedQuorum } from './possible-writers.ts'
+import { holdsMajority, keptQuorumAlone, writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas, hasSynced, isCurrent } from './preconditions.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 
@@ -136,7 +136,8 @@ function keepsUpWith(
   if (hasGap || !isReporting(state, own) || own.replication?.disk !== 'UpToDate') return false
 
   // Either it receives the writes, or the writer has no quorum without it.
-  return isConnected(own, writer.node) || holdsMajority(own, writer.memberships)
+  if (isConnected(own, writer.node)) return true
+  return holdsMajority(own, writer.memberships) && !keptQuorumAlone(volume, writer)
 }
 
 /**

@@ -101,8 +101,8 @@ export function hasAppliedMembership(state: StateView, volume: Volume, replica: 
   )
 }
 
-/** DRBD lets the last node keep quorum when the others leave one by one. */
-function keptQuorumAlone(volume: Volume, writer: PossibleWriter): boolean {
+/** A lone node keeps quorum if the others left one by one, or before quorum was turned on. */
+export function keptQuorumAlone(volume: Volume, writer: PossibleWriter): boolean {
   const own = dataReplicas(volume).find(({ node }) => node === writer.node)
   const last = own && lastKnownState(own)
   return last?.quorum === true && !last.peers.some(isLinked)
