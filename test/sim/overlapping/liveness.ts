@@ -2,6 +2,7 @@
 
 import { membershipOf, type StateView } from '@keelson/coordinator/state'
 import { contentUidOf, isDiskful, type VirtualMachine, type Volume } from '@keelson/shared/model'
+import { keptQuorumAlone } from '../../../coordinator/src/kinds/storage/replica/possible-writers.ts'
 import {
   dataReplicas,
   isCurrent,
@@ -31,22 +32,24 @@ export function checkMajority(run: Run, broken: string, { mayAwaitProof = false 
 }
 
 /**
- * A node that may run with quorum turned off cannot be outvoted. If only such VMs are still down,
+ * A node that may write without its peers cannot be outvoted. If only such VMs are still down,
  * and they ask for it, the administrator fences the node. They must then run like any other.
  */
 export async function fenceIfRequired(run: Run, broken: string): Promise<void> {
   const state = run.world.state()
   if (!state) return
 
-  function mayLackQuorum(volume: Volume): boolean {
+  function mayWriteAlone(volume: Volume): boolean {
     const writer = volume.status.writers?.find(({ node }) => node === broken)
+    if (writer && keptQuorumAlone(volume, writer)) return true
+
     return [membershipOf(state!, volume), ...(writer?.memberships ?? [])].some(
       (one) => !one.hasQuorum,
     )
   }
   const needsFencing = ({ status }: VirtualMachine): boolean =>
     status.conditions.some(({ message }) => message.includes(`confirm-off ${broken}`)) &&
-    status.disks.some(({ volume }) => mayLackQuorum(state.volumes.get(volume)!))
+    status.disks.some(({ volume }) => mayWriteAlone(state.volumes.get(volume)!))
 
   const down = idleVms(run).filter(
     (vm) => canRun(run, vm, broken) && !awaitsEvidence(state, vm, broken),

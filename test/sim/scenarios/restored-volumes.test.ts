@@ -117,3 +117,14 @@ it('puts no replica on a node that has not reported what it has', () =>
 
     expect((await attempt('AddReplica', add))?.message).toContain('n4 has not reported')
   }))
+
+it('restarts a VM whose node was unreachable for long after the restore', () =>
+  runScenario({ nodes: 4 }, async ({ createVm, faults, isWriting, until, wait, world }) => {
+    const home = await createVm('web', 3)
+    const reconnect = faults.isolate(home)
+    faults.restore(world.disk.clone())
+    await wait(50_000)
+
+    reconnect()
+    await until(() => isWriting('web'))
+  }))

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { isConnected, isQuorate } from './connections.ts'
+import { isConnected } from './connections.ts'
 import { replicasNewerThan } from './newer-data.ts'
 import { writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas } from './preconditions.ts'
@@ -91,7 +91,7 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
   }
 }
 
-/** After a restore, only quorum shows that a silent node has not written since the backup. */
+/** After a restore, a silent node may have written since the backup. */
 function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const copies = dataReplicas(volume)
   const isAwaited = ({ node }: Replica): boolean =>
@@ -99,9 +99,7 @@ function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | u
   const node = copies.find(
     (one) => isAwaited(one) && !isConfirmedOff(state, volume, one.node),
   )?.node
-  if (node === undefined || copies.some((one) => !isAwaited(one) && isQuorate(state, one))) {
-    return undefined
-  }
+  if (node === undefined) return undefined
 
   return {
     problem: `${node} has not reported since the restore`,
