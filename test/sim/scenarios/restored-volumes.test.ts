@@ -128,3 +128,22 @@ it('restarts a VM whose node was unreachable for long after the restore', () =>
     reconnect()
     await until(() => isWriting('web'))
   }))
+
+it('does not take a replica that was retired before the backup for a new writer', () =>
+  runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait, world }) => {
+    const replicas = () => state().volumes.get('v')!.status.replicas
+    await createVolume('v', { replicas: 3 })
+    const [retired = '', other = ''] = replicas().map(({ node }) => node)
+
+    // Its bitmap for the move's target is never cleared.
+    await run('MoveReplica', { volume: 'v', fromNode: retired, toNode: '', toPool: '' })
+    await wait(600)
+    const reconnect = faults.isolate(retired)
+    await until(() => replicas()[0]!.phase === 'Deleting')
+    await wait(2_000)
+
+    faults.restore(world.disk.clone())
+    reconnect()
+    await wait(20_000)
+    await run('AttachVolume', { ...ATTACH, node: other })
+  }))

@@ -33,7 +33,10 @@ export function decideRecoverReplica(
   if (!stored) return draft.decision({ name })
 
   let volume = withReportedRole(stored, node, report)
-  const writers = report.replication ? unrecordedWriters(stored, node, report.replication) : []
+  const writers =
+    report.replication && !isKnownRetired(stored, node, report)
+      ? unrecordedWriters(stored, node, report.replication)
+      : []
   for (const writer of writers) {
     volume = withUnrecordedWriter(volume, writer, stamp.now)
   }
@@ -74,6 +77,15 @@ function withReportedRole(volume: Volume, node: string, { replication }: Observe
 /** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */
 function hasNewerEpoch(volume: Volume, node: string, { epoch = 0 }: ObservedReplica): boolean {
   return epoch > (findReplica(volume, node)?.epoch ?? 0)
+}
+
+/** The backup has judged this replica. A later one on its node would have a newer epoch. */
+function isKnownRetired(volume: Volume, node: string, report: ObservedReplica): boolean {
+  const { epoch, replication } = report
+  const mayWrite = replication?.role === 'Primary' && replication.quorum !== false
+  if (mayWrite || epoch === undefined) return false
+
+  return findReplica(volume, node)?.phase === 'Deleting' && !hasNewerEpoch(volume, node, report)
 }
 
 function unrecordedWriters(
