@@ -1,6 +1,6 @@
 /** Gets and verifies the pinned programs on the workstation, before any server changes. */
-import { existsSync } from 'node:fs'
-import { glob, mkdir, rename, rm, writeFile } from 'node:fs/promises'
+import { existsSync, globSync } from 'node:fs'
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
@@ -70,7 +70,7 @@ export async function fetchDownloads(
   refuseFailures(report.problems, 'some programs are missing or damaged; nothing was changed')
   if (!directory) return { programs, images: [] }
 
-  const archives = await Array.fromAsync(glob('images/*.tar', { cwd: directory }))
+  const archives = globSync('images/*.tar', { cwd: directory })
   const images = await Promise.all(archives.map((path) => readArtifact(join(directory, path))))
   return { programs, images }
 }
