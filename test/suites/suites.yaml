@@ -92,7 +92,16 @@
   leavesOut: Real DRBD
 
 - integration: Node loss
-  suites: [simulation, overlapping-faults, long/simulation, long/storage-simulation, long/mutants, long/status-simulation, long/operation-matrix]
+  suites:
+    [
+      simulation,
+      overlapping-faults,
+      long/simulation,
+      long/storage-simulation,
+      long/mutants,
+      long/status-simulation,
+      long/operation-matrix,
+    ]
   real: Keelson's logic
   simulated: DRBD, disks, network, time
   versions: [node]
