@@ -32,6 +32,11 @@ beforeAll(async () => {
   await kubectl('create', 'namespace', SPACE)
   await kubectl('create', 'namespace', 'cozy-public')
   await installNetworkKind(driver.kubernetes, 'NetworkAttachmentDefinition')
+
+  // The layer installs its CRDs one by one.
+  for (const plural of [/vmdisks/, /vminstances/, /virtualmachines/]) {
+    await shows(plural, 'api-resources', '--api-group', APPS, '-o', 'name')
+  }
 })
 
 afterAll(async () => {
@@ -83,7 +88,6 @@ async function stopAndStart(name: string, record: string): Promise<void> {
 }
 
 it('refuses what no machine can be, and says why', async () => {
-  await shows(/vmdisks/, 'api-resources', '--api-group', APPS, '-o', 'name')
   for (const [kind, spec, why] of [
     ['VMDisk', { source: { image: { name: 'a' }, upload: {} } }, /can have only one source/],
     ['VMDisk', { storage: 0 }, /storage must be greater than 0/],
