@@ -111,3 +111,6 @@ export const NEW_IN_SCHEMA_22: NewFeatures = {
 
 /** Features that need schema version 23. */
 export const NEW_IN_SCHEMA_23: NewFeatures = {}
+
+/** Features that need schema version 24. */
+export const NEW_IN_SCHEMA_24: NewFeatures = {}

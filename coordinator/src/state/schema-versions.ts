@@ -34,6 +34,7 @@ import {
   NEW_IN_SCHEMA_21,
   NEW_IN_SCHEMA_22,
   NEW_IN_SCHEMA_23,
+  NEW_IN_SCHEMA_24,
   type NewFeatures,
 } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
@@ -228,6 +229,8 @@ const SCHEMA_22 = additive(NEW_IN_SCHEMA_22, [])
 
 const SCHEMA_23 = additive(NEW_IN_SCHEMA_23, [])
 
+const SCHEMA_24 = additive(NEW_IN_SCHEMA_24, [])
+
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [
   { adds: ['ovsBridge'] },
@@ -349,6 +352,7 @@ const CHANGES: readonly SchemaChange[] = [
   SCHEMA_21,
   SCHEMA_22,
   SCHEMA_23,
+  SCHEMA_24,
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */
