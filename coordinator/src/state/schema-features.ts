@@ -113,4 +113,8 @@ export const NEW_IN_SCHEMA_22: NewFeatures = {
 export const NEW_IN_SCHEMA_23: NewFeatures = {}
 
 /** Features that need schema version 24. */
-export const NEW_IN_SCHEMA_24: NewFeatures = {}
+export const NEW_IN_SCHEMA_24: NewFeatures = {
+  virtualMachine({ spec }) {
+    return (spec.displayName ?? spec.description) && 'VM with a display name or description'
+  },
+}

@@ -79,6 +79,9 @@ export const COPY_RULES = {
     cloudInit: ['keep', 'keep', 'keep', 'renew'],
     // A copy that fails has to be deleted again.
     deletionProtection: DROP,
+    // A copy with the display name of its source would be mistaken for it.
+    displayName: ['drop', 'drop', 'keep', 'renew'],
+    description: ['keep', 'keep', 'keep', 'renew'],
   },
   ComputeDemand: {
     vcpus: KEEP,

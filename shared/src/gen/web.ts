@@ -4301,6 +4301,8 @@ const VirtualMachineSpecShape: Shape = {
   priority: 0,
   cloudInit: { maybe: () => CloudInitShape },
   deletionProtection: { maybe: false },
+  displayName: { maybe: '' },
+  description: { maybe: '' },
 }
 
 const ComputeDemandShape: Shape = {

@@ -60,6 +60,8 @@ export const virtualMachineSpecCodec = to.record<pb.VirtualMachineSpec, model.Vi
   priority: to.number,
   cloudInit: to.optional(cloudInitCodec),
   deletionProtection: to.optional(to.bool),
+  displayName: to.optional(to.text),
+  description: to.optional(to.text),
 })
 
 export const numaReservationCodec = to.record<pb.NumaReservation, model.NumaReservation>({

@@ -110,6 +110,16 @@ export interface VirtualMachineSpec {
   readonly cloudInit?: CloudInit
   /** Whether deleting the VM is refused. An update that omits it keeps the current setting. */
   readonly deletionProtection?: boolean
+  /**
+   * Name for people: one line of plain text, which need not be unique. An update that omits it
+   * keeps the stored value, and an empty string removes it.
+   */
+  readonly displayName?: string
+  /**
+   * Notes about the VM, as plain text. An update that omits it keeps the stored value, and an empty
+   * string removes it.
+   */
+  readonly description?: string
 }
 
 /** Resources reserved for a VM on one NUMA node. */

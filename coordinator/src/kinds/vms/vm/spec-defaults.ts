@@ -5,6 +5,7 @@ import { findVolume, type ResourceOrigin } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isAgentEngine } from './agent-engine.ts'
 import { resolveCpuModel } from './cpu-model.ts'
+import { withDescription } from './description.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { freeVolumeName, withReinstalledNames } from './volume-names.ts'
 
@@ -22,8 +23,9 @@ export function completeVmSpec(
   origin: ResourceOrigin = {},
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
+  const described = withDescription(asked, existing?.spec)
   const spec = withDefaultClass(
-    withProtection(withReinstalledNames(asked, existing), existing?.spec),
+    withProtection(withReinstalledNames(described, existing), existing?.spec),
     defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),
     existing?.spec,
   )

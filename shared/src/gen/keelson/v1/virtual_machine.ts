@@ -542,7 +542,21 @@ export interface VirtualMachineSpec {
     | CloudInit
     | undefined;
   /** Whether deleting the VM is refused. An update that omits it keeps the current setting. */
-  deletionProtection?: boolean | undefined;
+  deletionProtection?:
+    | boolean
+    | undefined;
+  /**
+   * Name for people: one line of plain text, which need not be unique. An update that omits it
+   * keeps the stored value, and an empty string removes it.
+   */
+  displayName?:
+    | string
+    | undefined;
+  /**
+   * Notes about the VM, as plain text. An update that omits it keeps the stored value, and an empty
+   * string removes it.
+   */
+  description?: string | undefined;
 }
 
 /** cloud-init data, in addition to the VM's name and addresses. */
@@ -1686,6 +1700,8 @@ function createBaseVirtualMachineSpec(): VirtualMachineSpec {
     priority: 0,
     cloudInit: undefined,
     deletionProtection: undefined,
+    displayName: undefined,
+    description: undefined,
   };
 }
 
@@ -1720,6 +1736,12 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     }
     if (message.deletionProtection !== undefined) {
       writer.uint32(160).bool(message.deletionProtection);
+    }
+    if (message.displayName !== undefined) {
+      writer.uint32(170).string(message.displayName);
+    }
+    if (message.description !== undefined) {
+      writer.uint32(178).string(message.description);
     }
     return writer;
   },
@@ -1817,6 +1839,22 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
             message.deletionProtection = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.displayName = reader.string();
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1865,6 +1903,12 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
         : isSet(object.deletion_protection)
         ? globalThis.Boolean(object.deletion_protection)
         : undefined,
+      displayName: isSet(object.displayName)
+        ? globalThis.String(object.displayName)
+        : isSet(object.display_name)
+        ? globalThis.String(object.display_name)
+        : undefined,
+      description: isSet(object.description) ? globalThis.String(object.description) : undefined,
     };
   },
 
@@ -1900,6 +1944,12 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     if (message.deletionProtection !== undefined) {
       obj.deletionProtection = message.deletionProtection;
     }
+    if (message.displayName !== undefined) {
+      obj.displayName = message.displayName;
+    }
+    if (message.description !== undefined) {
+      obj.description = message.description;
+    }
     return obj;
   },
 
@@ -1924,6 +1974,8 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
       ? CloudInit.fromPartial(object.cloudInit)
       : undefined;
     message.deletionProtection = object.deletionProtection ?? undefined;
+    message.displayName = object.displayName ?? undefined;
+    message.description = object.description ?? undefined;
     return message;
   },
 };
