@@ -37,6 +37,8 @@ export interface Guest {
   disks: GuestDisk[]
   pausedBy: 'Disk' | 'Person' | 'Libvirt' | undefined
   migration?: AbortController | undefined
+  /** It changes its memory so fast that a live migration does not converge. */
+  isBusy?: boolean
 }
 
 /** The VMs of a node, by UID. */

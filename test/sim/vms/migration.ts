@@ -140,7 +140,7 @@ async function runMigration(clock: Clock, rng: Rng, migration: Migration): Promi
 
   try {
     do await round()
-    while (rng.next() < 0.9)
+    while (guest.isBusy || rng.next() < 0.9)
 
     source.setPaused(guest, 'Libvirt')
     do await round()
