@@ -174,3 +174,20 @@ it('does not let a pending live migration delay a failover', () =>
 
     expect(await untilMoved(scenario, home)).toBeLessThan(60_000)
   }))
+
+it('restarts a VM whose diskless node loses the data before its promotion', () =>
+  withVm(2, async (scenario, home) => {
+    const { faults, run, state, until } = scenario
+    const replicas = () => state().volumes.get('web-root')!.status.replicas
+    const { node } = replicas().find(({ role }) => role === 'TieBreaker')!
+    await run('RemoveReplica', { volume: 'web-root', node })
+    await until(() => replicas().length === 2)
+
+    // A VM whose source reboots during a live migration starts on the target.
+    faults.cutReplication(node)
+    await run('MoveVirtualMachine', { name: 'web', toNode: node })
+    faults.powerOff(home)()
+    await until(() => state().virtualMachines.get('web')!.status.node === node)
+
+    expect(await untilMoved(scenario, node)).toBeLessThan(60_000)
+  }))

@@ -22,8 +22,8 @@ export function volumesWithoutQuorum(state: StateView, vm: VirtualMachine): read
   const { node } = vm.status
   if (!runsOnAssignedNode(vm) || !isOnline(state, node)) return []
 
-  return volumesOf(state, vm).filter(({ status }) =>
-    status.replicas.some((replica) => replica.node === node && lacksQuorum(replica)),
+  return volumesOf(state, vm).filter((volume) =>
+    volume.status.replicas.some((one) => one.node === node && lacksQuorum(volume, one)),
   )
 }
 
@@ -81,8 +81,8 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
 
 /** The nodes on which the VM would have no quorum either. */
 export function nodesWithoutQuorum(state: StateView, vm: VirtualMachine): readonly string[] {
-  return volumesOf(state, vm).flatMap(({ status }) =>
-    status.replicas.filter(lacksQuorum).map(({ node }) => node),
+  return volumesOf(state, vm).flatMap((volume) =>
+    volume.status.replicas.filter((one) => lacksQuorum(volume, one)).map(({ node }) => node),
   )
 }
 
@@ -90,9 +90,15 @@ function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volum
   return status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
 }
 
-/** A diskless node that reaches no data is as stuck, also if the volume needs no quorum. */
-function lacksQuorum({ replication }: Replica): boolean {
-  return replication?.quorum === false || replication?.suspended.includes('no-data') === true
+/** A node that reaches no data is as stuck, also if the volume needs no quorum. */
+function lacksQuorum({ status }: Volume, { node, replication }: Replica): boolean {
+  if (!replication) return false
+  if (replication.quorum === false || replication.suspended.includes('no-data')) return true
+
+  // DRBD suspends only a primary. A secondary without data just cannot be promoted.
+  const isAttached = status.attachments?.some((one) => one.node === node) ?? false
+  const reachesData = [replication, ...replication.peers].some(({ disk }) => disk === 'UpToDate')
+  return status.initialized === true && isAttached && !reachesData
 }
 
 /** A diskless node keeps no writes of its own, so it is enough that all the replicas agree. */
