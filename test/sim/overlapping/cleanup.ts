@@ -28,8 +28,18 @@ export async function releaseVolumes({ admin, volumes, world }: Run): Promise<vo
   }
 
   for (const { waiting } of world.state()?.runningOperations() ?? []) {
-    const name = waiting?.remedy?.match(/^keelson vm move (\S+)$/)?.[1]
-    if (name) await admin.send('MoveVirtualMachine', { name, toNode: '' })
+    const [, verb, name = '', flag] =
+      waiting?.remedy?.match(/^keelson vm (\w+) (\S+) ?(\S+)?$/) ?? []
+
+    if (verb === 'unrescue') await admin.send('UnrescueVirtualMachine', { name })
+    if (verb === 'move') {
+      await admin.send('MoveVirtualMachine', {
+        name,
+        toNode: '',
+        withLocalDisks: flag === '--with-local-disks',
+        allowRestart: flag === '--allow-restart',
+      })
+    }
   }
 }
 

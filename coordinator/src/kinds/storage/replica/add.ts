@@ -34,6 +34,7 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { describeReplicaLocations, withNewDataReplica } from './allocation.ts'
 import { vmRequiringLocalReplica } from './busy.ts'
+import { requireSpareVote } from './deciding-vote.ts'
 import { warnOfLostEncryption } from './encryption.ts'
 import { requireCurrentReplica } from './membership.ts'
 import { moveSnapshots } from './move-start.ts'
@@ -169,6 +170,7 @@ function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResu
   const added = addedReplica(volume)
   if (!added) return [volume]
   if (isUsedOn(volume, added.node)) refuseVolumeInUse(volume, `is used on ${added.node} already`)
+  requireSpareVote(draft.state, volume, added.node)
   return [undoAdd(draft, volume, added, operation)]
 }
 

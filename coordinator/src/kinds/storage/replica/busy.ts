@@ -2,7 +2,7 @@
  * Finds the VMs, attachments and snapshots that depend on a volume, and refuses the changes that
  * they block.
  */
-import { isExpendable, type Volume } from '@keelson/shared/model'
+import { isExpendable, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline, requireFound } from '../../common/lookup.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
@@ -97,10 +97,22 @@ export function attachedUser(
   if (vm)
     return {
       problem: `is in use by VM "${vm.meta.name}" on ${node}`,
-      remedy: `keelson vm move ${vm.meta.name}, then move the volume again`,
+      remedy: `${commandToVacate(vm)}, then move the volume again`,
     }
   return {
     problem: `is attached on ${node}`,
     remedy: `keelson volume detach ${meta.name} --node ${node}, then move it again`,
   }
+}
+
+/** The next command that gets a VM off its node. A plain `vm move` is refused for many VMs. */
+export function commandToVacate({ meta: { name }, spec, status }: VirtualMachine): string {
+  if (status.rescue) return `keelson vm unrescue ${name}`
+  if (spec.rules.pinned || spec.evictionPolicy === 'Block') return `keelson vm stop ${name}`
+
+  const live = status.conditions.find(({ type }) => type === 'LiveMigratable')
+  if (live?.status !== 'False') return `keelson vm move ${name}`
+
+  const flag = live.reason === 'Volumes' ? '--with-local-disks' : '--allow-restart'
+  return `keelson vm move ${name} ${flag}`
 }

@@ -28,7 +28,8 @@ import {
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
-import { attachedUser, vmRequiringLocalReplica } from './busy.ts'
+import { attachedUser, commandToVacate, vmRequiringLocalReplica } from './busy.ts'
+import { absencesCoveredBy, requireSpareVote } from './deciding-vote.ts'
 import { isInFailedPool } from './failed-pools.ts'
 import {
   findSourceAndTarget,
@@ -159,7 +160,7 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
     return [{ reason: `the replicas to catch up with ${node}`, node, ...(remedy && { remedy }) }]
   }
   const remedy = vm
-    ? `keelson vm move ${vm}`
+    ? commandToVacate(state.virtualMachines.get(vm)!)
     : `keelson volume detach ${volume.meta.name} --node ${node}`
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
 }
@@ -231,6 +232,7 @@ function whyPointless(state: StateView, volume: Volume): string | undefined {
   if (target.phase === 'Failed' && !wasProvisioned(target))
     return `${target.node}: ${target.message}`
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
+  if (absencesCoveredBy(state, volume, target.node).length > 0) return undefined
   const user = !volume.status.move?.awaitsDetach && blockingUser(state, volume)
   if (user) return `the volume ${user.problem} now; ${user.remedy}`
   const vm = isSourceRedundant(state, volume) && vmRequiringSource(state, volume)
@@ -324,5 +326,6 @@ function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
     refusePrecondition(
       `VM "${vm}" runs on ${toNode} and requires the new local replica of volume "${volume.meta.name}"`,
     )
+  requireSpareVote(draft.state, volume, toNode)
   return [undoMove(draft, volume)]
 }

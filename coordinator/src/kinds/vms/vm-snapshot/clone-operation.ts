@@ -9,6 +9,7 @@ import {
   plural,
   subjectName,
   type Volume,
+  wasCompleted,
   wasProvisioned,
 } from '@keelson/shared/model'
 import {
@@ -27,6 +28,7 @@ import type { MoveRequest } from '../../storage/replica/move-target.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { volumeSubject } from '../../storage/replica/volume-record.ts'
 import { replicaWaits } from '../../storage/replica/waits.ts'
+import { isReplicated } from '../../storage/volume/attach.ts'
 import { isCloneComplete } from '../../storage/volume/clone.ts'
 import { finishVmDeletion } from '../vm/delete.ts'
 import { needsPlacement } from '../vm/phase.ts'
@@ -195,7 +197,16 @@ function isEmpty({ status }: Volume): boolean {
 /** Whether the VM has had no node, or lacks a disk, so that no guest can have written anything. */
 function cannotHaveRun(state: StateView, vm: VmRecord): boolean {
   if (vm.status.startedAt !== undefined) return false
-  return vm.relocation !== undefined || unfinished(state, vm).some(isEmpty)
+  if (vm.relocation) return true
+
+  const empty = unfinished(state, vm).filter(isEmpty)
+  return empty.some((volume) => !vm.status.engine || !isUsableUnreported(state, volume))
+}
+
+/** An unreplicated disk needs no attachment, so its node starts the guest right after the copy. */
+function isUsableUnreported(state: StateView, volume: Volume): boolean {
+  const source = state.snapshots.get(volume.spec.sourceSnapshot)
+  return !isReplicated(volume) && wasCompleted(source)
 }
 
 function abandon(draft: Draft, vm: VmRecord, cause: string): readonly [VmRecord, string] {

@@ -1,0 +1,70 @@
+/** Operations must be able to end, and cancelling one must not cost data or availability. */
+import { expect, it } from 'vitest'
+import { runScenario } from '../scenario.ts'
+
+const CLONE = { virtualMachine: 'web', snapshot: '', name: 'twin', labels: {} }
+
+it('keeps a cancelled clone whose guest has started unreported', () =>
+  runScenario({}, async ({ attempt, createVm, faults, guestsOf, run, state, until }) => {
+    const home = await createVm('web', 1)
+    faults.delayReports(home, 2_000)
+    await run('CloneVirtualMachine', { ...CLONE, start: true, nodes: [home] })
+    const { name } = state().runningOperation('VirtualMachineClone', 'vm/twin')!.meta
+
+    await until(() => guestsOf('twin').length > 0, 10)
+    await attempt('CancelOperation', { name })
+    expect(state().virtualMachines.get('twin')!.meta.deletionRequestedAt).toBeUndefined()
+  }))
+
+it.each([
+  ['ReplicaAdd', 'primary'],
+  ['ReplicaAdd', 'secondary'],
+  ['VolumeMove', 'primary'],
+  ['VolumeMove', 'secondary'],
+] as const)('refuses to cancel a %s that provides quorum without the %s', (kind, failed) =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { attempt, createVm, faults, isWriting, run, state, wait, world } = scenario
+    const volume = 'web-root'
+    const primary = await createVm('web', 2)
+    const { replicas } = state().volumes.get(volume)!.status
+    const secondary = replicas.find(
+      ({ node, role }) => role === 'Diskful' && node !== primary,
+    )!.node
+    const target = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!
+
+    if (kind === 'ReplicaAdd') await run('AddReplica', { volume, node: target.name, pool: '' })
+    else await run('MoveReplica', { volume, fromNode: secondary, toNode: target.name, toPool: '' })
+    const { name } = state().runningOperation(kind, `volume/${volume}`)!.meta
+    await wait(500)
+
+    faults.cutReplication({ primary, secondary }[failed])
+    await wait(300)
+    expect((await attempt('CancelOperation', { name }))?.message).toMatch(/needs the vote of/)
+
+    // A failover to the move's source must not undo the move either.
+    await wait(70_000)
+    expect(isWriting('web')).toBe(true)
+  }),
+)
+
+it('names the commands that end a move whose source is used by a VM in rescue mode', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { createVm, run, state, until, wait } = scenario
+    const fromNode = await createVm('web', 3)
+    const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
+    await run('CreateImage', { name: 'os', labels: {}, spec })
+    await wait(12_000)
+    await run('RescueVirtualMachine', { name: 'web', image: 'os', sshKeys: [] })
+    await until(() => state().virtualMachines.get('web')!.status.rescue)
+    await until(() => scenario.isWriting('web'))
+
+    await run('MoveReplica', { volume: 'web-root', fromNode, toNode: '', toPool: '' })
+    const move = () => state().runningOperation('VolumeMove', 'volume/web-root')
+    await until(() => move()?.waiting?.remedy === 'keelson vm unrescue web')
+    await run('UnrescueVirtualMachine', { name: 'web' })
+
+    await until(() => !state().runningOperation('VirtualMachineRescue', 'vm/web'))
+    await until(() => scenario.isWriting('web'))
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    await until(() => !move())
+  }))
