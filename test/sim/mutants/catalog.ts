@@ -24,6 +24,8 @@ export const GUARDS = {
   replicasNewerThan: coordinator('storage/replica/newer-data', []),
   keepsUpWith: coordinator('storage/replica/current-replicas', true),
   hasReleased: coordinator('storage/replica/possible-writers', true),
+  mayWriteToMinority: coordinator('storage/replica/safety-rule', false),
+  reachesCurrentData: coordinator('storage/replica/diskless-writers', true),
   mayTakeOver: coordinator('storage/replica/handover', true),
   isTransferred: coordinator('storage/replica/transfer', true),
   isConfirmedOff: coordinator('storage/replica/unreachable-node', true),
@@ -41,6 +43,7 @@ export const GUARDS = {
   failoverDelayMs: coordinator('vms/vm/failover-delay', 0),
   isProtected: { file: 'coordinator/src/nodes/dispatch/held-deletions.ts', permit: false },
   startWatchdog: agent('vms/watchdog/watchdog', { isFenced: () => false, stop: () => undefined }),
+  mayBePrimary: agent('storage/volumes/plan-resource', true),
   planWait: agent('vms/plan-fencing'),
   hasMigratedAway: agent('vms/migration/plan', true),
 } satisfies Record<string, Guard>

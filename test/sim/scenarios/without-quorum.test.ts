@@ -18,7 +18,7 @@ it('asks for consent before it deletes a lost writer that may have written alone
     expect(refusal?.details.join()).toContain('--accept-data-loss')
   }))
 
-it('detaches a diskless writer that reboots beside a stale replica', () =>
+it('holds back a diskless writer that reboots beside a stale replica', () =>
   runScenario({}, async ({ attempt, createVolume, faults, run, wait }) => {
     await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
     await run('AttachVolume', { ...ATTACH, node: 'n3' })

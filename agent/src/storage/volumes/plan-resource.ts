@@ -169,11 +169,13 @@ function resourceConfig(
 }
 
 /**
- * While this node was off, it may have been fenced and the volume attached elsewhere. Unless quorum
- * guards against that, a promotion needs a coordinator, or a connection to every data replica.
+ * While this node was off, it may have been fenced and the volume attached elsewhere. Quorum guards
+ * against that, but only for a node with data: a diskless one cannot tell that a quorum is stale.
+ * Any other promotion needs a coordinator's confirmation, or a connection to every data replica.
  */
-function mayBePrimary(context: PlanContext, { replication, volumeUid }: Replicated): boolean {
-  if (!context.isUnconfirmed || replication.quorum) return true
+function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Replicated): boolean {
+  const isGuarded = replication.quorum && role === 'Diskful'
+  if (!replication.unconfirmed && (!context.isUnconfirmed || isGuarded)) return true
 
   const state = context.replication?.list()?.get(volumeUid)
   if (state?.role === 'Primary') return true

@@ -45,6 +45,7 @@ export function desiredReplication(
   const firstSync = firstSyncOf(state, volume, replica)
   const shared = attachments.find(({ expiresAt }) => expiresAt !== undefined)?.expiresAt
   const forced = attachments.find((one) => one.node === replica.node && one.overridesQuorum)
+  const writer = volume.status.writers?.find(({ node }) => node === replica.node)
   return {
     address: own.address,
     peers,
@@ -68,6 +69,7 @@ export function desiredReplication(
     useOldData: discardingNode !== undefined && discardingNode !== replica.node,
     ...(forced && { quorumOverride: String(forced.attachedAt) }),
     ...(replica.epoch !== undefined && { epoch: replica.epoch }),
+    ...(writer?.isUnconfirmed && { unconfirmed: true }),
   }
 }
 

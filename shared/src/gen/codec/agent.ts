@@ -173,6 +173,7 @@ export const desiredReplicationCodec = to.record<pb.DesiredReplication, model.De
   useOldData: to.bool,
   quorumOverride: to.optional(to.text),
   epoch: to.optional(to.int64),
+  unconfirmed: to.optional(to.bool),
 })
 
 export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredReplica>({

@@ -314,6 +314,8 @@ export interface DesiredReplication {
   readonly quorumOverride?: string
   /** Changes when the coordinator needs a new report of this replica, which repeats the value. */
   readonly epoch?: number
+  /** The node may reach only stale data. It is promoted only if connected to every data replica. */
+  readonly unconfirmed?: boolean
 }
 
 /** One replica on the host. */

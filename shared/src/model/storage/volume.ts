@@ -32,6 +32,8 @@ export interface PossibleWriter {
   readonly wasOutvoted?: boolean
   /** When the node had last reported on the volume at that moment. */
   readonly lastReportedAt?: number
+  /** It has no data of its own, and has reached no current replica since its attach or reboot. */
+  readonly isUnconfirmed?: boolean
 }
 
 /** One copy or tiebreaker of a volume on one node. */

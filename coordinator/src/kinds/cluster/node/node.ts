@@ -19,6 +19,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, newMeta, requireFound } from '../../common/lookup.ts'
 import { checkNetworkLabels } from '../../networks/network/physical.ts'
 import { checkCanEncrypt } from '../../networks/transit-encryption/checks.ts'
+import { recordReboot } from '../../storage/replica/volume-record.ts'
 import { REPLACED } from '../../storage/volume/heal.ts'
 import { adoptProfiles } from '../profile/profile.ts'
 import { endDrain } from '../rebalance/operation-type.ts'
@@ -121,8 +122,10 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
       `node "${hello.node}" holds data of cluster ${hello.clusterId}, but this is cluster ${cluster?.clusterId}`,
     )
   const draft = createDraft(state, stamp)
-  if (node.status.bootId !== '' && node.status.bootId !== hello.bootId)
+  if (node.status.bootId !== '' && node.status.bootId !== hello.bootId) {
     draft.event('Normal', 'NodeRebooted', `node/${hello.node}`, `boot id ${hello.bootId}`)
+    recordReboot(draft, hello.node)
+  }
   keepAhead(draft, hello)
   if (hasReplicationChanged(node, hello, address) && state.nodeIndex.volumesOn(hello.node).size > 0)
     draft.touchNode(hello.node)

@@ -116,7 +116,12 @@ function nextWriter(state: StateView, volume: Volume, node: string): PossibleWri
   // What happens to the volume after the last write does not concern that write.
   if (before?.stage === 'Released' && stage === 'Released') return before
 
-  const next = { node, stage, memberships: nextMemberships(state, volume, before, replica) }
+  const next: PossibleWriter = {
+    node,
+    stage,
+    memberships: nextMemberships(state, volume, before, replica),
+    ...(before?.isUnconfirmed && stage !== 'Released' && { isUnconfirmed: true }),
+  }
 
   // DRBD regains quorum only by connecting to a peer. During an upgrade, the node may have come and
   // gone under a coordinator of 0.4.0, which records its reports but leaves the verdict in place.

@@ -12,6 +12,7 @@ import {
 import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { isConnected, seesUpToDate } from './connections.ts'
 import { isJudgedAfter, isVouchedFor, judgeReplicas, withCurrent } from './current-replicas.ts'
+import { afterAttach, confirmWriters, lacksOwnData } from './diskless-writers.ts'
 import { withNewEpoch } from './epochs.ts'
 import {
   asOutvoted,
@@ -34,11 +35,11 @@ export function applySafetyRule(state: StateView, given: Volume, reconnected?: s
   volume = updateWriters(state, volume)
 
   if (volume.status.initialized) {
-    volume = withQuorumTrust(volume, isQuorumTrusted(volume) && !hasEmptyVoter(volume))
+    volume = withQuorumTrust(volume, isQuorumTrusted(volume) && !mayWriteToMinority(volume))
     volume = judgeReplicas(state, volume, reconnected)
     volume = withQuorumTrust(volume, isQuorumTrusted(volume) || areAllInSync(state, volume))
   }
-  volume = forgetReleasedWriters(volume)
+  volume = forgetReleasedWriters(confirmWriters(state, volume))
 
   return sameData(volume.status, given.status) ? given : volume
 }
@@ -125,6 +126,10 @@ function updateWriters(state: StateView, before: Volume): Volume {
   for (const writer of writers) {
     const earlier = findWriter(before, writer.node)
 
+    if (earlier?.stage !== 'Attached' && writer.stage === 'Attached') {
+      volume = afterAttach(volume, writer.node)
+    }
+
     // The writer has to acknowledge its detach.
     if (earlier?.stage === 'Attached' && writer.stage === 'Detaching') {
       volume = withNewEpoch(state, volume, ({ node }) => node === writer.node)
@@ -150,26 +155,34 @@ function forgetReleasedWriters(volume: Volume): Volume {
 }
 
 /**
- * Whether a replica without complete data may have voted for a writer. It can then give quorum to a
- * stale replica, and finish its sync from that one.
+ * Whether a write may have been acknowledged with the vote of a replica that cannot serve it. That
+ * replica can later give quorum to a stale one, and become UpToDate by meeting it.
  */
-function hasEmptyVoter(volume: Volume): boolean {
+function mayWriteToMinority(volume: Volume): boolean {
   const { replicas, writers = [] } = volume.status
+  const members = replicas.filter(({ phase }) => phase !== 'Deleting')
+  if (members.some(({ quorumHistory }) => quorumHistory === 'Unsynced')) return true
 
-  return replicas.some((replica) => {
-    const { node, phase, quorumHistory, replication } = replica
-    if (phase === 'Deleting') return false
-    if (quorumHistory === 'Unsynced') return true
+  // A diskless node borrows the quorum of any one peer, whose voters it need not reach.
+  const active = writers.filter(({ wasOutvoted }) => !wasOutvoted)
+  if (active.some(({ node }) => lacksOwnData(volume, node))) return true
 
-    // Either end of the connection may be the only one to report it.
-    if (replication?.disk === 'Inconsistent') {
-      return writers.some((writer) => isConnected(replica, writer.node))
-    }
-    const feedsResync = replication?.peers.some(
-      (one) => isLinked(one) && one.disk === 'Inconsistent',
-    )
-    return feedsResync === true && findWriter(volume, node) !== undefined
-  })
+  return active.some((writer) => members.some((one) => reportsLaggingVoter(one, writer)))
+}
+
+/** Either end of a connection may be the only one to report it. */
+function reportsLaggingVoter(own: Replica, writer: PossibleWriter): boolean {
+  const { disk, peers = [] } = own.replication ?? {}
+  const linked = peers.filter(isLinked)
+  if (own.node === writer.node) return linked.some((one) => isLagging(one.disk))
+  if (isConnected(own, writer.node)) return isLagging(disk)
+
+  // The source of an interrupted resync may have been the writer.
+  return disk === 'Inconsistent' && !linked.some((one) => one.disk === 'UpToDate')
+}
+
+function isLagging(disk: string | undefined): boolean {
+  return disk === 'Inconsistent' || disk === 'Outdated'
 }
 
 /** Whether all data replicas are current and connected, so that none has a quorum of its own. */

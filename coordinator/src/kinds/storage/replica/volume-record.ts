@@ -24,6 +24,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
+import { afterReboot } from './diskless-writers.ts'
 import { settleHandover } from './handover.ts'
 import { applySafetyRule } from './safety-rule.ts'
 
@@ -148,6 +149,15 @@ export function putVolume(draft: Draft, given: Volume): void {
     return type !== HEALED || phase !== 'Ready'
   })
   draft.put('volume', name, withStatus(volume, { phase, conditions: left }))
+}
+
+/** Updates the volumes of a node that has rebooted, before it is sent its desired state. */
+export function recordReboot(draft: Draft, node: string): void {
+  for (const name of draft.state.nodeIndex.volumesOn(node)) {
+    const volume = draft.get('volume', name)!
+    const next = afterReboot(draft.state, volume, node)
+    if (next !== volume) putVolume(draft, next)
+  }
 }
 
 /** A replica's epoch is part of its node's desired state. A new replica is announced anyway. */

@@ -88,7 +88,7 @@ export function withUsableReplica(
  * A diskless node reads from any replica that it reaches, so none may lack data that another has,
  * except for discarded changes.
  */
-function refuseOldSource(state: StateView, volume: Volume, node: string): void {
+export function refuseOldSource(state: StateView, volume: Volume, node: string): void {
   const { discardingNode } = volume.status
   const counts = (one: { readonly node: string }) => one.node !== discardingNode
   const copies = dataReplicas(volume).filter(counts)

@@ -9,6 +9,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { awaitsCurrentReplica } from '../replica/diskless-writers.ts'
 import { isCurrent } from '../replica/preconditions.ts'
 import { requireKnownWriters, withoutUnrecordedWriter } from '../replica/unrecorded-writers.ts'
 import {
@@ -18,7 +19,7 @@ import {
   withReplicasDeleting,
   withStatus,
 } from '../replica/volume-record.ts'
-import { requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
+import { refuseOldSource, requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
 import { isWriterFenced, refuseUnreachableWriter, requireUnused } from './exclusive-access.ts'
 import { writerElsewhere } from './writers.ts'
@@ -43,6 +44,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const overridesDistrust =
     command.force && volume.status.replicas.some((one) => one.node === node && !isCurrent(one))
   if (isRepeated && !overridesQuorum && !overridesDistrust) {
+    if (awaitsCurrentReplica(state, volume, node)) refuseOldSource(state, volume, node)
     cancelDetach(draft, name, node)
     return draft.decision({ name })
   }

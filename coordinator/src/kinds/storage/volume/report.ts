@@ -31,7 +31,6 @@ import {
 import { recordReplicaCleared } from '../snapshot/rollback.ts'
 import { snapshotRestore } from './clone.ts'
 import { volumeResize } from './resize.ts'
-import { detachRestartedClient } from './restarted-client.ts'
 
 /** Records how a replica on the node fares. `isFirst` marks the first report of a session. */
 export function recordReplica(
@@ -70,8 +69,7 @@ export function recordReplica(
   const judged = applySafetyRule(draft.state, reported, isFirst ? node : undefined)
   if (judged === volume) return
 
-  const checked = detachRestartedClient(draft, judged, replica, next)
-  putReportedVolume(draft, checked, checked.status.replicas)
+  putReportedVolume(draft, judged, judged.status.replicas)
   if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
   const subject = `volume/${volume.meta.name}`
   if (next.phase === replica.phase) return

@@ -2,6 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Condition, VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { awaitsCurrentReplica } from '../../storage/replica/diskless-writers.ts'
 import { whyMembershipFrozen } from '../../storage/replica/membership.ts'
 import { decideAttachVolume, isReplicated } from '../../storage/volume/attach.ts'
 import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
@@ -22,6 +23,7 @@ export function unattachedVolumes(state: StateView, { status }: VirtualMachine):
   return status.disks.flatMap(({ volume }) => {
     const record = state.volumes.get(volume)
     if (!record || !isReplicated(record)) return []
+    if (awaitsCurrentReplica(state, record, status.node)) return volume
 
     const isAttached = record.status.attachments?.some((one) => one.node === status.node)
     return isAttached && !awaitsQuorumOverride(state, record, status.node) ? [] : volume

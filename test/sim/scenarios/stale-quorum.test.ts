@@ -1,0 +1,87 @@
+/** DRBD counts the votes of replicas that miss writes, so two stale replicas can have quorum. */
+import { expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+
+const ATTACH = { volume: 'v', node: 'n4', sharedMs: 0, force: false }
+
+async function untilWritten({ until, world }: Scenario): Promise<void> {
+  const { count } = world.journal
+  await until(() => world.journal.count > count + 1)
+}
+
+async function startDisklessWriter(scenario: Scenario): Promise<void> {
+  await scenario.createVolume('v', { replicas: 3, nodes: ['n1', 'n2', 'n3'] })
+  await scenario.run('AttachVolume', ATTACH)
+  await untilWritten(scenario)
+}
+
+/** Only n3 gets the last writes, with the vote of the outdated n1. Then n1 and n2 meet alone. */
+async function formStaleQuorum(scenario: Scenario): Promise<void> {
+  const { faults, host, until } = scenario
+  const rejoin = faults.isolate('n2')
+  faults.cutLink('n1', 'n4')
+  await untilWritten(scenario)
+
+  faults.isolate('n3')
+  faults.cutReplication('n4')
+  rejoin()
+  await until(() => host('n2').replicated.list()[0]?.quorum)
+  expect(host('n2').replicated.list()[0]?.disk).toBe('UpToDate')
+}
+
+it.each(['with', 'without'])('keeps the only current replica, %s reports of the faults', (kind) =>
+  runScenario({ nodes: 5 }, async (scenario) => {
+    const { attempt, faults, run, wait } = scenario
+    await startDisklessWriter(scenario)
+
+    const restart = kind === 'without' ? faults.stopCoordinator() : undefined
+    await formStaleQuorum(scenario)
+    restart?.()
+    await wait(5_000)
+    await run('DetachVolume', { volume: 'v', node: 'n4' })
+    await wait(60_000)
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+    expect(refusal?.details.join()).toContain('attach it on n3')
+
+    faults.repair()
+    await wait(20_000)
+    await run('AttachVolume', { ...ATTACH, node: 'n2' })
+    await untilWritten(scenario)
+  }),
+)
+
+it.each(['with', 'without'])('holds back a diskless writer that reboots %s a coordinator', (kind) =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { attempt, faults, wait } = scenario
+    await startDisklessWriter(scenario)
+    await formStaleQuorum(scenario)
+
+    const restart = kind === 'without' ? faults.stopCoordinator() : undefined
+    faults.powerOff('n4')
+    faults.repair((nodes) => nodes.includes('n4') && !nodes.includes('n3'))
+    await wait(20_000)
+    restart?.()
+    await wait(30_000)
+    expect((await attempt('AttachVolume', ATTACH))?.message).toContain('may be outdated')
+
+    faults.repair()
+    await untilWritten(scenario)
+  }),
+)
+
+it.each(['a replica', 'the coordinator'])('resumes a rebooted diskless writer without %s', (lost) =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { faults, host, run } = scenario
+    await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+    await startDisklessWriter(scenario)
+    if (lost === 'a replica') faults.powerOff('n1')
+    else faults.stopCoordinator()
+    await untilWritten(scenario)
+
+    faults.powerOff('n4')()
+    await scenario.wait(10_000)
+
+    expect(host('n4').replicated.list()[0]?.role).toBe('Primary')
+  }),
+)
