@@ -298,6 +298,12 @@ describe('a restore', () => {
     expect(await node.checksum(SOURCE, SIZE)).toBe(inUse)
   })
 
+  it('over a used volume leaves only the data of the backup', async () => {
+    await node.write(0, SIZE, 'newer data')
+    await client.ok({ ...tasks.restore('first', SOURCE), erasesFirst: true })
+    expect(await node.checksum(SOURCE, SIZE)).toBe(checksum)
+  })
+
   it('to a zeroed volume reads back only what it wrote', async () => {
     await node.ensureVolume('new', SIZE)
     const { totalBytes } = await client.ok({ ...tasks.restore('first', 'new'), isZeroed: true })

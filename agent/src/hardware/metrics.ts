@@ -57,7 +57,26 @@ function readLoad(reader: SysReader): LoadReading | undefined {
   const match = /^([\d.]+) ([\d.]+) ([\d.]+) /.exec(reader.text('/proc/loadavg') ?? '')
   if (!match) return undefined
   const [oneMinute, fiveMinutes, fifteenMinutes] = match.slice(1).map(Number)
-  return { oneMinute: oneMinute!, fiveMinutes: fiveMinutes!, fifteenMinutes: fifteenMinutes! }
+  return compact({
+    oneMinute: oneMinute!,
+    fiveMinutes: fiveMinutes!,
+    fifteenMinutes: fifteenMinutes!,
+    cpuBusySeconds: cpuBusySeconds(reader.text('/proc/stat') ?? ''),
+  })
+}
+
+/** The unit of /proc/stat, whatever the kernel's timer frequency. */
+const TICKS_PER_SECOND = 100
+
+/** The busy time of the average CPU, from the text of /proc/stat. */
+export function cpuBusySeconds(stat: string): number | undefined {
+  const ticks = /^cpu +([\d ]+)$/m.exec(stat)?.[1]?.split(' ').map(Number)
+  const cpus = stat.match(/^cpu\d+ /gm)?.length
+  if (!ticks || !cpus) return undefined
+
+  // User time includes the time of guests. A CPU that waits for I/O is idle.
+  const [user = 0, nice = 0, system = 0, _idle, _ioWait, irq = 0, softIrq = 0] = ticks
+  return Math.round((user + nice + system + irq + softIrq) / cpus) / TICKS_PER_SECOND
 }
 
 function readNuma(reader: SysReader, id: number): NumaReading {

@@ -87,7 +87,8 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const term = current(context)
     const order = newestFirst ? 'descending' : 'ascending'
     const fits = selected(term, request)
-    const choice = { ...parseListQuery(listed(term), request), fits }
+    const hides = request.hideInternal ? (one: Item) => !!resource.isInternal?.(one) : undefined
+    const choice = { ...parseListQuery(listed(term), request), fits, hides }
     const page = paginateTable(tableOf(term), request, choice, order)
     const response = {
       [items]: page.items.map((one) => presentRecord(term, resource, one)),

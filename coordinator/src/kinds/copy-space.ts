@@ -176,7 +176,7 @@ function estimatorFor(
 }
 
 /** The largest known layer. Layers overlap, so their sum could refuse a restore that fits. */
-function backupDataBytes(state: StateView, backup: BackupRecord, disk: string): number {
+export function backupDataBytes(state: StateView, backup: BackupRecord, disk: string): number {
   const { meta, repository, status, uploads } = backup
   const index = status.disks.findIndex(({ name }) => name === disk)
   const chain = uploads[index]?.layers?.map(({ lengthBytes }) => lengthBytes) ?? []

@@ -143,7 +143,7 @@ function removalsBy(after: After, { id, kind, value }: Write): readonly Removal[
 
   // A cancelled restore is cleaned up in a later transaction.
   const restore = value.phase === 'Cancelled' && after.get('dataBackupRestore', id)
-  return restore && !restore.isInterrupted
+  return restore && !restore.isInterrupted && !restore.overwrites
     ? restore.volumes.map(({ name }) => ({ volume: name }))
     : []
 }

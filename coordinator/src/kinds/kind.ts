@@ -52,6 +52,7 @@ export interface PresentationContext {
 /** What requests for pages and watches may name besides labels; absent or empty selects all. */
 export interface ListSelection {
   readonly ancestor?: string
+  readonly hideInternal?: boolean
   readonly name?: string
   readonly node?: string
   readonly subject?: string
@@ -86,6 +87,8 @@ export interface Resource<R extends ResourceName, K extends RecordKind> {
     selection: ListSelection,
     state: StateView,
   ): ((record: RecordTypes[K]) => boolean) | undefined
+  /** Whether `hide_internal` leaves the record out of a list. */
+  isInternal?(record: RecordTypes[K]): boolean
   /** The newest first. */
   readonly newestFirst?: true
   /** Of kinds that are a spec which only users write: creating and deleting are alike, too. */

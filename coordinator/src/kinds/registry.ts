@@ -41,6 +41,7 @@ import { bootDisk } from './vms/boot-disk/index.ts'
 import { sshKey } from './vms/ssh-key/index.ts'
 import { virtualMachine } from './vms/vm/index.ts'
 import { vmImport } from './vms/vm-import/index.ts'
+import { vmRollbacks } from './vms/vm-rollback/index.ts'
 import { vmSnapshot } from './vms/vm-snapshot/index.ts'
 
 /** All kinds. */
@@ -63,6 +64,7 @@ export const KINDS = [
   snapshot,
   withRecovery(virtualMachine),
   vmSnapshot,
+  vmRollbacks,
   vmImport,
   bootDisk,
   sshKey,

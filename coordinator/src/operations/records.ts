@@ -40,7 +40,8 @@ export function startOperation(
   message: string,
   uid: string = draft.stamp.uid,
 ): string {
-  const operation = { ...newOperation(kind, subject, uid, draft.stamp.now), message }
+  const { actor: startedBy, now } = draft.stamp
+  const operation = { ...newOperation(kind, subject, uid, now), message, startedBy }
   draft.put('operation', operation.meta.name, operation)
   return operation.meta.name
 }

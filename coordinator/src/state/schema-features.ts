@@ -114,7 +114,10 @@ export const NEW_IN_SCHEMA_23: NewFeatures = {}
 
 /** Features that need schema version 24. */
 export const NEW_IN_SCHEMA_24: NewFeatures = {
-  virtualMachine({ spec }) {
+  virtualMachine({ spec, status }) {
+    if (status.rollback?.backup) return 'restore of a backup in place'
     return (spec.displayName ?? spec.description) && 'VM with a display name or description'
   },
+  // An older coordinator would delete the volumes if the restore failed.
+  dataBackupRestore: ({ overwrites }) => overwrites && 'restore of a backup in place',
 }

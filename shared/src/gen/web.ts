@@ -202,7 +202,7 @@ export const batchCreateVolumes: Method<{ readonly requests?: readonly object[] 
   answer: () => BatchCreateVolumesResponseShape,
 }
 
-export const listVolumes: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly node?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListVolumesResponse> = {
+export const listVolumes: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly node?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean; readonly hideInternal?: boolean }, ListVolumesResponse> = {
   path: '/keelson.v1.VolumeService/ListVolumes',
   answer: () => ListVolumesResponseShape,
 }
@@ -417,7 +417,7 @@ export const deleteVirtualMachine: Method<{ readonly name?: string; readonly dry
   answer: () => DeleteVirtualMachineResponseShape,
 }
 
-export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean; readonly requestId?: string; readonly expectedUid?: string }, RollbackVirtualMachineResponse> = {
+export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean; readonly requestId?: string; readonly expectedUid?: string; readonly backup?: string }, RollbackVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/RollbackVirtualMachine',
   answer: () => RollbackVirtualMachineResponseShape,
 }
@@ -1107,7 +1107,7 @@ export const finishDeviceSignIn: Method<{ readonly flowToken?: string }, FinishD
   answer: () => FinishDeviceSignInResponseShape,
 }
 
-export const listOperations: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly subject?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListOperationsResponse> = {
+export const listOperations: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly subject?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean; readonly hideInternal?: boolean }, ListOperationsResponse> = {
   path: '/keelson.v1.OperationService/ListOperations',
   answer: () => ListOperationsResponseShape,
 }
@@ -1816,6 +1816,7 @@ export interface RollbackVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
   readonly detachedVolumes: readonly string[]
+  readonly overwrittenVolumes: readonly string[]
 }
 
 export interface CloneVirtualMachineResponse {
@@ -3428,6 +3429,7 @@ const LoadReadingShape: Shape = {
   oneMinute: 0,
   fiveMinutes: 0,
   fifteenMinutes: 0,
+  cpuBusySeconds: { maybe: 0 },
 }
 
 const ClockReadingShape: Shape = {
@@ -4449,6 +4451,10 @@ const VirtualMachineRollbackShape: Shape = {
   restoring: false,
   runPolicy: { after: 'RUN_POLICY_', unset: 'Always' },
   poweredOn: false,
+  backup: { maybe: '' },
+  snapshotOperation: { maybe: '' },
+  restoreOperation: { maybe: '' },
+  failure: { maybe: '' },
 }
 
 const VirtualMachineRescueShape: Shape = {
@@ -4517,6 +4523,7 @@ const RollbackVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
   detachedVolumes: [''],
+  overwrittenVolumes: [''],
 }
 
 const CloneVirtualMachineResponseShape: Shape = {
@@ -5779,6 +5786,7 @@ const OperationShape: Shape = {
   message: '',
   finishedAt: { maybe: TIME },
   waiting: { maybe: () => OperationWaitShape },
+  startedBy: { maybe: '' },
 }
 
 const OperationWaitShape: Shape = {

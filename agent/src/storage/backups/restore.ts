@@ -1,5 +1,5 @@
 /**
- * Restores a backed-up disk to a new volume. Its layers (a chain of qcow2 images) are applied
+ * Restores a backed-up disk to a volume. Its layers (a chain of qcow2 images) are applied
  * newest first, so each block is written at most once, and zeros are skipped so that a thin volume
  * stays thin.
  */
@@ -46,19 +46,35 @@ export async function restoreDisk(
 
   const whole = createClusterMap(disk.sizeBytes, BATCH_BYTES)
   whole.mark('Data', 0, disk.sizeBytes)
-  const compared = task.isZeroed ? createClusterMap(disk.sizeBytes) : whole
-  if (await writeAndCompare(repository, disk, device, compared, context)) return
-  // A pool that does not zero new blocks leaves old data where nothing was written.
-  context.log.warn({ path }, 'the restored volume differs from the backup; erasing it to try again')
-  for await (const extent of readDevice(device, whole, 'erasing', context)) {
-    for (const { data, offsetBytes } of withoutHoles(extent))
-      await device.write(data.fill(0), offsetBytes)
+  if (!task.erasesFirst) {
+    const compared = task.isZeroed ? createClusterMap(disk.sizeBytes) : whole
+    if (await writeAndCompare(repository, disk, device, compared, context)) return
+    // A pool that does not zero new blocks leaves old data where nothing was written.
+    context.log.warn(
+      { path },
+      'the restored volume differs from the backup; erasing it to try again',
+    )
   }
+
+  await erase(device, context)
   if (await writeAndCompare(repository, disk, device, whole, context)) return
   throw new KeelsonError(
     'DATA_LOSS',
     `disk "${disk.name}" does not read back as it was written; check the disks of the pool`,
   )
+}
+
+/** Erases all of it: a device that has grown since the backup ends in a new partition table. */
+async function erase(device: BlockDevice, context: JobContext): Promise<void> {
+  const sizeBytes = await device.sizeBytes()
+  const whole = createClusterMap(sizeBytes, BATCH_BYTES)
+  whole.mark('Data', 0, sizeBytes)
+
+  for await (const extent of readDevice(device, whole, 'erasing', context)) {
+    for (const { data, offsetBytes } of withoutHoles(extent)) {
+      await device.write(data.fill(0), offsetBytes)
+    }
+  }
 }
 
 /** Reads back the ranges in `compared`, to which it adds those that it writes. */

@@ -1,4 +1,4 @@
-/** `keelson backup restore`: restore a backup to a new volume or VM. */
+/** `keelson backup restore`: restore a backup to a new volume or VM, or over its VM. */
 import {
   BackupServiceService,
   type RestoreBackupRequest,
@@ -6,6 +6,7 @@ import {
   VirtualMachineServiceService,
   VolumeServiceService,
 } from '@keelson/shared/api'
+import { withRequestId } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { inTenant, runForEachResource, tenantFlag } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
@@ -17,6 +18,7 @@ import {
   mutationFlags,
   optionalArgument,
   type Session,
+  safeRetryFlags,
   text,
   toggle,
   waitFlags,
@@ -24,13 +26,16 @@ import {
 import { waitForOperation } from '../operation/index.ts'
 import { copyFlags } from '../volume/index.ts'
 import { backupsOfMissing } from './missing.ts'
+import { restoreInPlace } from './restore-in-place.ts'
 
 /** `backup restore`. */
 export const restore = defineVerb({
   name: 'restore',
-  summary: 'restore a backup to a new volume or VM',
+  summary: 'restore a backup to a new volume or VM, or over its VM',
   description:
-    'Nothing is overwritten. A VM that is restored under its original name gets its UUID and ' +
+    'With --in-place, the VM is snapshotted, and then the backup overwrites its disks. ' +
+    'Otherwise nothing is overwritten. ' +
+    'A VM that is restored under its original name gets its UUID and ' +
     'addresses back; under another name it gets new ones, and no traffic from load ' +
     'balancers. Missing overlay networks are created ' +
     'with their routers, security groups and load balancers. For disaster recovery, --all ' +
@@ -39,6 +44,9 @@ export const restore = defineVerb({
   flags: {
     to: text('name', "name of the new volume or VM (default: the source's name)"),
     disk: text('name', 'restore only this disk of a VM, to a volume'),
+    inPlace: toggle("overwrite the disks of the backup's VM, after taking a snapshot"),
+    restart: toggle('with --in-place, shut a running VM down first and start it afterward'),
+    ...safeRetryFlags,
     all: toggle('restore every missing VM and volume'),
     includeDeleted: toggle('with --all, also restore VMs and volumes that were deleted'),
     prefer: choice(
@@ -56,6 +64,7 @@ export const restore = defineVerb({
   },
   examples: [
     'backup restore web-monday --start',
+    'backup restore web-monday --in-place --restart --dry-run',
     'backup restore web-monday --disk root --to old-root',
     'backup restore --all --tenant shop --dry-run',
   ],
@@ -64,6 +73,22 @@ export const restore = defineVerb({
     if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --to and --disk')
     if (!flags.all && (flags.includeDeleted || flags.prefer))
       throw usageError('--include-deleted and --prefer need --all')
+
+    if (flags.inPlace) {
+      const { class: storageClass, disk, label, pool, replicas, start, to } = flags
+      const forNewVm = [to, disk, start, storageClass, pool, replicas, ...Object.keys(label ?? {})]
+      if (name === undefined || forNewVm.some(Boolean)) {
+        throw usageError(
+          '--in-place excludes --all, and the flags that describe a new volume or VM',
+        )
+      }
+      return withRequestId(flags, session.progress, (requestId) =>
+        restoreInPlace(session, inTenant(flags.tenant, name), { ...flags, requestId }),
+      )
+    }
+    if (flags.restart || flags.requestId)
+      throw usageError('--restart and --request-id need --in-place')
+
     const names =
       name === undefined
         ? await backupsOfMissing(session, flags, flags.tenant)

@@ -51,6 +51,7 @@ export const operationKind: Kind<Operation> = {
       ...identityFields(item.meta),
       ['Kind', kindOf(item)],
       ['Subject', item.subject],
+      ['Started by', item.startedBy ?? ''],
       ['Phase', phase, toneOf(phase)],
       ['Done', `${item.progressPercent}%`],
       ['Message', item.message],

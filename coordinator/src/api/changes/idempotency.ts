@@ -44,6 +44,7 @@ const COMMENTS: ReadonlySet<string> = new Set([
   'loginWarning',
   'migrationWarning',
   'notes',
+  'overwrittenVolumes',
   'placementReport',
   'unaffectedVms',
   'warning',

@@ -15,6 +15,8 @@ export interface ListQuery<T> {
   readonly conditions?: readonly FieldCondition<T>[]
   /** What no field says; absent for nothing more. */
   readonly fits?: ((item: T) => boolean) | undefined
+  /** Leaves internal records out. It depends only on the record, so pages can be cached. */
+  readonly hides?: ((item: T) => boolean) | undefined
   /** Absent for the order of the table. */
   readonly order?: SortOrder<T> | undefined
   /** Says the same as conditions and order, where the records alone decide about them. */

@@ -55,7 +55,14 @@ export function paginateTable<T extends { readonly meta: ObjectMeta }>(
   if (choice.key === undefined || choice.fits) return find()
   // Everybody who looks at a console asks the same.
   const { labelSelector, nameFilter } = request
-  const key = [choice.key, direction, labelSelector, nameFilter, ...Object.values(part)]
+  const key = [
+    choice.key,
+    !choice.hides,
+    direction,
+    labelSelector,
+    nameFilter,
+    ...Object.values(part),
+  ]
   return rows.keep(JSON.stringify(key), find)
 }
 
@@ -63,7 +70,7 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
   table: ReadonlyTable<T>,
   { column, ids }: CachedRows<T>,
   { labelSelector, nameFilter }: ListRequest,
-  { conditions = [], fits }: ListQuery<T>,
+  { conditions = [], fits, hides }: ListQuery<T>,
   direction: 'ascending' | 'descending',
 ): Source<T> {
   const isAscending = direction === 'ascending'
@@ -83,6 +90,7 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
     nameFilter.includes('/') ? qualifiedName(tenant, name) : localName(name)
   if (nameFilter !== '') tests.push((row) => searched(itemAt(row).meta).includes(nameFilter))
   if (labelSelector !== '') tests.push((row) => hasLabels(itemAt(row).meta.labels))
+  if (hides) tests.push((row) => !hides(itemAt(row)))
   if (fits) tests.push((row) => fits(itemAt(row)))
   return {
     itemAt,

@@ -250,6 +250,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   RollbackVirtualMachine: ({ machine }) => [
     { name: machine, snapshot: 'till', restart: true, dryRun },
     { name: 'till', snapshot: machine, restart: true, dryRun },
+    { name: 'till', backup: machine, restart: true, dryRun },
   ],
   CloneVirtualMachine: ({ machine }) => [
     { name: 'new', virtualMachine: machine, dryRun },

@@ -46,7 +46,10 @@ function ownSnapshot(check: SpecCheck): FieldRule {
 export const VM_SNAPSHOTS: FieldTable<FieldRule> = {
   CreateVmSnapshotRequest: { virtualMachine: ownVm(ownsWritableDisks) },
   CreateBackupRequest: { virtualMachine: ownVm(ownsWritableDisks) },
-  RollbackVirtualMachineRequest: { snapshot: ownSnapshot(ownsWritableDisks) },
+  RollbackVirtualMachineRequest: {
+    name: ownVm(ownsWritableDisks),
+    snapshot: ownSnapshot(ownsWritableDisks),
+  },
   ReinstallVirtualMachineRequest: { name: ownVm(ownsWritableDisks) },
   RescueVirtualMachineRequest: { name: ownVm(ownsWritableDisks) },
   CloneVirtualMachineRequest: {

@@ -2,7 +2,14 @@
 import type { VirtualMachineServiceService, VmSnapshotServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels } from '@keelson/shared/model'
-import { mayUseDisks, operationOfRequest, virtualMachines, vmSnapshots } from '../../kinds/index.ts'
+import {
+  mayUseDisks,
+  operationOfRequest,
+  virtualMachines,
+  vmSnapshots,
+  volumeOf,
+  writableDisks,
+} from '../../kinds/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
@@ -51,6 +58,7 @@ export function rollbackAndCloneHandlers(
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         operation: operationOf(committed, request.dryRun),
         detachedVolumes: [...(committed.outcome.volumes ?? [])],
+        overwrittenVolumes: [...(committed.outcome.overwrittenVolumes ?? [])],
       }
     },
 
@@ -73,7 +81,9 @@ async function refuseOpenDisks(term: Term, name: string, snapshot: string): Prom
   const vm = state.virtualMachines.get(name)
   if (!vm || vm.status.rollback) return
 
-  const disks = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
+  const saved = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
+  const writable = writableDisks(vm.spec).map((disk) => ({ volume: volumeOf(disk) }))
+  const disks = snapshot === '' ? writable : saved
   const unreplicated = disks
     .filter(({ volume }) => !mayUseDisks(state, vm) || !state.nodeIndex.vmsOf(volume).has(name))
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])

@@ -8,7 +8,7 @@ import { type MetricsSample, roundMetricValue } from './file-format.ts'
 
 /** Scalar node metrics, by their location in the report. */
 const KEPT = {
-  load: ['oneMinute', 'fiveMinutes', 'fifteenMinutes'],
+  load: ['oneMinute', 'fiveMinutes', 'fifteenMinutes', 'cpuBusySeconds'],
   memory: ['totalBytes', 'availableBytes', 'swapFreeBytes'],
 } as const
 

@@ -83,6 +83,16 @@ function restoreBackup({ run }: ModelCluster): void {
   })
 }
 
+function backUpVm({ run }: ModelCluster): void {
+  const source = { volume: '', virtualMachine: 'web' }
+  run('CreateBackup', 'b', { ...source, name: 'b', labels: {}, target: 't', full: false })
+}
+
+function rollBackToBackup({ run }: ModelCluster): void {
+  const source = { snapshot: '', backup: 'b' }
+  run('RollbackVirtualMachine', 'web', { ...source, name: 'web', restart: true, requestId: '' })
+}
+
 function createImage({ run }: ModelCluster): void {
   const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
   run('CreateImage', 'os', { name: 'os', labels: {}, spec })
@@ -251,6 +261,7 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
           }),
       ],
     },
+    { variant: 'to a backup', prepare: [...VM, createTarget, backUpVm], start: [rollBackToBackup] },
   ],
   VirtualMachineClone: [
     { prepare: VM, start: [cloneVm([])] },

@@ -442,6 +442,7 @@ export const loadReadingCodec = to.record<pb.LoadReading, model.LoadReading>({
   oneMinute: to.number,
   fiveMinutes: to.number,
   fifteenMinutes: to.number,
+  cpuBusySeconds: to.optional(to.number),
 })
 
 export const clockReadingCodec = to.record<pb.ClockReading, model.ClockReading>({

@@ -25,4 +25,5 @@ export const operationCodec = to.record<pb.Operation, model.Operation>({
   message: to.text,
   finishedAt: to.optional(to.time),
   waiting: to.optional(operationWaitCodec),
+  startedBy: to.optional(to.text),
 })

@@ -131,6 +131,10 @@ export const virtualMachineRollbackCodec = to.record<pb.VirtualMachineRollback, 
   restoring: to.bool,
   runPolicy: runPolicyCodec,
   poweredOn: to.bool,
+  backup: to.optional(to.text),
+  snapshotOperation: to.optional(to.text),
+  restoreOperation: to.optional(to.text),
+  failure: to.optional(to.text),
 })
 
 export const virtualMachineRescueCodec = to.record<pb.VirtualMachineRescue, model.VirtualMachineRescue>({

@@ -805,6 +805,11 @@ export interface LoadReading {
   readonly fiveMinutes: number
   /** Over fifteen minutes. */
   readonly fifteenMinutes: number
+  /**
+   * Time since boot in which the CPUs were busy, averaged over them, in seconds. Its rate is the
+   * CPU utilization.
+   */
+  readonly cpuBusySeconds?: number
 }
 
 /** Clock synchronization metrics. */

@@ -39,4 +39,6 @@ export interface Operation {
   readonly finishedAt?: number
   /** What a running operation is waiting for. Absent in its first seconds and after it has ended. */
   readonly waiting?: OperationWait
+  /** "user/NAME", "controller/NAME" or "node/NAME". Absent if it was started before release 0.5.0. */
+  readonly startedBy?: string
 }

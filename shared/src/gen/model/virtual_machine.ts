@@ -245,7 +245,7 @@ export interface FailoverVerdict {
 
 /** A rollback in progress. The VM is halted until it ends. */
 export interface VirtualMachineRollback {
-  /** Name of the VM snapshot. */
+  /** Name of the VM snapshot. With a backup, the snapshot that is taken before the disks change. */
   readonly snapshot: string
   /** Name of the operation. */
   readonly operation: string
@@ -255,6 +255,14 @@ export interface VirtualMachineRollback {
   readonly runPolicy: RunPolicy
   /** Whether a VM with the run policy MANUAL is started afterward. */
   readonly poweredOn: boolean
+  /** The backup that overwrites the disks; absent in a rollback to a snapshot. */
+  readonly backup?: string
+  /** With a backup, the operation that takes the snapshot, once the VM has stopped. */
+  readonly snapshotOperation?: string
+  /** With a backup, the operation that writes the disks. Cancelling it returns them to the snapshot. */
+  readonly restoreOperation?: string
+  /** Why the backup was not restored, while the disks return to the snapshot. */
+  readonly failure?: string
 }
 
 /** The temporary system that a VM boots in rescue mode. */

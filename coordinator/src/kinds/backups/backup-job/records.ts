@@ -101,10 +101,12 @@ export interface RestoreRecord {
   readonly volumes: readonly RestoredVolume[]
   /** See `interrupted.ts`. */
   readonly isInterrupted?: true
+  /** The VM whose existing volumes are written. Its rollback undoes a failure. */
+  readonly overwrites?: string
   readonly vm?: { readonly name: string; readonly runPolicy: RunPolicy }
 }
 
-/** A new volume, and the node that writes a disk of the backup to it. */
+/** A volume, and the node that writes a disk of the backup to it. */
 export interface RestoredVolume {
   readonly disk: string
   readonly name: string

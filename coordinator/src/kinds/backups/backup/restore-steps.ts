@@ -1,10 +1,11 @@
 /**
  * The steps of a restore: attach each new volume, write it, detach it, and release all together.
  * If the operation ends in any other way, the new objects are deleted: they hold partial data.
+ * Existing volumes are only released, and the rollback of their VM returns them to a snapshot.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { isRestoring, RESTORING, type Volume } from '@keelson/shared/model'
+import { contentUidOf, isRestoring, RESTORING, type Volume } from '@keelson/shared/model'
 import {
   type Claim,
   type OperationType,
@@ -22,8 +23,10 @@ import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { putVolume, volumeClaim, withStatus } from '../../storage/replica/volume-record.ts'
 import { replicaWaits } from '../../storage/replica/waits.ts'
 import { decideAttachVolume, detachFrom } from '../../storage/volume/attach.ts'
+import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { markDeleting } from '../../storage/volume/volume.ts'
 import { decideDeleteVirtualMachine } from '../../vms/vm/delete.ts'
+import { withVmAtRest } from '../../vms/vm/interruption.ts'
 import { decideUpdateVirtualMachine } from '../../vms/vm/update.ts'
 import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
@@ -130,10 +133,8 @@ function failOnError(draft: Draft, restore: RestoreRecord): StepResult<RestoreRe
   if (restore.isInterrupted) {
     // The volumes may be complete and in use by now, so they are neither written nor deleted.
     release(draft, restore)
-    return [
-      restore,
-      `${INTERRUPTED}; unless it had completed, delete its volumes and restore again`,
-    ]
+    const advice = '; unless it had completed, delete its volumes and restore again'
+    return [restore, restore.overwrites ? INTERRUPTED : INTERRUPTED + advice]
   }
   const jobs = jobsOf(draft.state, restore.operation)
   const failure =
@@ -165,18 +166,25 @@ function startWrite(
   draft: Draft,
   restore: RestoreRecord,
   backup: BackupRecord,
-  { disk, name, node, uid }: RestoredVolume,
+  { disk, name, node }: RestoredVolume,
 ): string | undefined {
   const { stamp, state } = draft
   const id = `${restore.operation}/${disk}`
   if (draft.get('dataBackupJob', id)) return undefined
   if (isPruning(state, backup)) return 'waiting for the deletion of another backup'
-  const unready = state.volumes.get(name)!.status.replicas.find(({ phase }) => phase !== 'Ready')
+  const { overwrites } = restore
+  const volume = state.volumes.get(name)!
+  const unready = volume.status.replicas.find(
+    ({ phase }) => phase !== 'Ready' && phase !== 'Deleting',
+  )
   if (unready)
     return `waiting for volume "${name}" on ${unready.node}: ${unready.message || unready.phase}`
   const attach = { stamp, volume: name, node, sharedMs: 0, force: false }
   const refusal = refusalOf(draft, (trial) =>
-    decideAttachVolume(trial, { type: 'AttachVolume', ...attach }),
+    decideAttachVolume(overwrites ? withVmAtRest(trial, overwrites) : trial, {
+      type: 'AttachVolume',
+      ...attach,
+    }),
   )
   if (refusal) return refusal
   const repository = repositoryOf(state, backup)
@@ -186,8 +194,10 @@ function startWrite(
     repository,
     backup: backup.meta.uid,
     disk,
-    volumeUid: uid,
-    isZeroed: readsAsZeros(state, state.volumes.get(name)!),
+    // A rollback changes this UID, so a job that outlives its restore cannot write again.
+    volumeUid: contentUidOf(volume),
+    isZeroed: !overwrites && readsAsZeros(state, volume),
+    erasesFirst: overwrites ? true : undefined,
   })
   return undefined
 }
@@ -260,6 +270,14 @@ function undo(draft: Draft, restore: RestoreRecord): void {
   const { stamp } = draft
   endJobs(draft, restore.operation)
   if (!detachAll(draft, restore)) return
+  if (restore.overwrites) {
+    // An offline node gives the volume up when it returns.
+    for (const one of restore.volumes.filter((restored) => volumeOf(draft, restored))) {
+      releaseVolume(draft, one.name, one.node, 'DiskRemoved')
+    }
+    return release(draft, restore)
+  }
+
   const { vm } = restore
   const volumes = restore.volumes.flatMap((one) => volumeOf(draft, one) ?? [])
   // A later restore can reuse the VM's name and UID, but not these volumes.

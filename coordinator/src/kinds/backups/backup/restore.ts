@@ -40,7 +40,7 @@ export function decideRestoreBackup(
   const saved = command.disk === '' ? savedVmOf(context) : undefined
   const vm = saved && createRestoredVm(context, saved, newId(context, 'virtualMachine', saved.name))
   const disks = vm?.status.disks ?? [createRestoredVolume(context)]
-  const volumes = disks.map((disk) => markRestoring(draft, backup, disk))
+  const volumes = disks.map((disk) => prepareNewVolume(draft, backup, disk))
   const name = vm?.meta.name ?? volumes[0]!.name
   const subject = `${vm ? 'vm' : 'volume'}/${name}`
   const message = `restoring backup "${backup.meta.name}"`
@@ -85,17 +85,21 @@ function newId(
   const id = idFor(draft.state, kind, tenant, checkName(noun, localName(command.name || original)))
   if (draft.get(kind, id))
     throw new KeelsonError('ALREADY_EXISTS', `${noun} "${id}" exists`, {
-      details: ['a restore never overwrites data: choose another name with --to'],
+      details: [
+        'choose another name with --to',
+        ...(kind === 'volume' ? [] : ['or overwrite its disks with --in-place']),
+      ],
     })
   return id
 }
 
-interface NewDisk {
+/** A disk of a backup, and the volume that receives it. */
+export interface RestoreDisk {
   readonly name: string
   readonly volume: string
 }
 
-function createRestoredVolume(context: RestoreContext): NewDisk {
+function createRestoredVolume(context: RestoreContext): RestoreDisk {
   const { backup, command, draft, tenant } = context
   const disks = backup.status.disks.map(({ name }) => name)
   const index = command.disk === '' ? 0 : disks.indexOf(command.disk)
@@ -113,13 +117,25 @@ function createRestoredVolume(context: RestoreContext): NewDisk {
   return { name: disks[index]!, volume: name }
 }
 
-function markRestoring(draft: Draft, backup: BackupRecord, disk: NewDisk): RestoredVolume {
+function prepareNewVolume(draft: Draft, backup: BackupRecord, disk: RestoreDisk): RestoredVolume {
   const index = backup.status.disks.findIndex(({ name }) => name === disk.name)
   endEncryptionRequirement(draft, disk.volume, sourceOf(backup).volumes[index]!.spec)
+  return markRestoring(draft, backup, disk)
+}
+
+/** Keeps other users away from the volume, and chooses the node that writes it. */
+export function markRestoring(
+  draft: Draft,
+  backup: BackupRecord,
+  disk: RestoreDisk,
+  preferredNode = '',
+): RestoredVolume {
   const volume = draft.get('volume', disk.volume)!
   const nodes = dataReplicas(volume).map(({ node }) => node)
+  const capable = nodes.filter((one) => canRunJobs(draft.state, one))
   const node =
-    nodes.find((one) => canRunJobs(draft.state, one)) ??
+    capable.find((one) => one === preferredNode) ??
+    capable[0] ??
     refuseVolume(
       volume,
       `cannot be restored: restic is not installed on ${nodes.join(', ')}`,

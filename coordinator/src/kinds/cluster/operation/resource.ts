@@ -1,6 +1,6 @@
 /** Defines the API resource for operations. */
 import { operationCodec } from '@keelson/shared/codec'
-import type { Operation } from '@keelson/shared/model'
+import { isHidden, isImageCopy, type Operation, subjectName } from '@keelson/shared/model'
 import { matchesSubject } from '../../common/ids.ts'
 import { defineResource } from '../../kind.ts'
 
@@ -15,6 +15,11 @@ export const operations = defineResource({
   present(operation) {
     const { waiting, ...ended } = operation
     return waiting && operation.phase !== 'Running' ? ended : operation
+  },
+  isInternal(operation) {
+    const name = subjectName(operation)
+    if (operation.subject.startsWith('snapshot/')) return isHidden(name)
+    return operation.subject.startsWith('volume/') && isImageCopy(name)
   },
   derived: ['waiting'],
   newestFirst: true,

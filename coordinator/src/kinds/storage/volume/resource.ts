@@ -1,5 +1,6 @@
 /** Defines the API resource for volumes. */
 import { volumeCodec } from '@keelson/shared/codec'
+import { isImageCopy } from '@keelson/shared/model'
 import { findNode } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
 
@@ -8,6 +9,7 @@ export const volumes = defineResource({
   message: 'Volume',
   kind: 'volume',
   codec: volumeCodec,
+  isInternal: ({ meta, status }) => status.temporaryFor !== undefined || isImageCopy(meta.name),
   selects({ node = '' }, state) {
     if (node === '') return undefined
     const names = state.nodeIndex.volumesOn(findNode(state, node).meta.name)

@@ -1,9 +1,8 @@
-/** VM snapshots, and the rollbacks and clones that are built on them. */
+/** VM snapshots, and the clones that are built on them. */
 import type { Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
 import { decideCloneVm } from './clone.ts'
 import { vmSnapshots } from './resource.ts'
-import { decideRollbackVm } from './rollback.ts'
 import { decideCreateVmSnapshot, decideDeleteVmSnapshot } from './snapshot.ts'
 import { decideRefreshVmSnapshot, type VmSnapshotRecord } from './status.ts'
 import { tenancy } from './tenancy.ts'
@@ -23,13 +22,6 @@ declare module '../../common/command.ts' {
     }
     readonly DeleteVmSnapshot: { readonly name: string }
     readonly RefreshVmSnapshot: { readonly name: string }
-    readonly RollbackVirtualMachine: {
-      readonly name: string
-      readonly snapshot: string
-      /** Shuts a running VM down first, and starts it afterward. */
-      readonly restart: boolean
-      readonly requestId: string
-    }
     readonly CloneVirtualMachine: {
       /** The source; may be empty if there is a snapshot. */
       readonly virtualMachine: string
@@ -54,7 +46,6 @@ export const vmSnapshot = defineKind({
     CreateVmSnapshot: decideCreateVmSnapshot,
     DeleteVmSnapshot: decideDeleteVmSnapshot,
     RefreshVmSnapshot: decideRefreshVmSnapshot,
-    RollbackVirtualMachine: decideRollbackVm,
     CloneVirtualMachine: decideCloneVm,
   },
 })

@@ -15,6 +15,7 @@ export const tenancy: Tenancy = {
     RollbackVirtualMachineRequest: {
       requestId: 'plain',
       name: 'own',
+      backup: 'own',
       snapshot: 'own',
     },
     CloneVirtualMachineRequest: {

@@ -4,6 +4,7 @@
  */
 import {
   createDraft,
+  createTrialState,
   type Draft,
   type PowerState,
   type StateView,
@@ -48,6 +49,21 @@ export function hasLeftNode(state: StateView, vm: VmRecord): boolean {
   const { lastNode = '', node } = vm.status
   if (node !== '' && isOnNode(vm)) return false
   return !isAssigned(state, vm.meta.name, node || lastNode)
+}
+
+/**
+ * The state as if the VM were halted and had no node, for an operation's own work on its disks.
+ * Outside a rehearsal, the VM must have left its node, and the decision must not write the VM.
+ */
+export function withVmAtRest(state: StateView, name: string): StateView {
+  const vm = state.virtualMachines.get(name)!
+  const { engine: _engine, rollback: _rollback, ...status } = vm.status
+  const halted: VmRecord = { ...vm, spec: { ...vm.spec, runPolicy: 'Halted' }, status }
+  const value = withoutPlacement(state, halted, vm.meta.createdAt)
+
+  const trial = createTrialState(state)
+  trial.apply([{ kind: 'virtualMachine', id: name, value }], state.revision)
+  return trial
 }
 
 /** Ends the interruption. If the VM cannot start, this raises and leaves the draft unchanged. */

@@ -8,12 +8,17 @@ const LONGEST_ROLE = 40
 
 /** "VM-ROLE", or "VM-ROLE-2" and so on if that is taken. A long name is shortened. */
 export function freeVolumeName(state: StateView, vm: string, role: string): string {
+  return freeName(state.volumes, vm, role)
+}
+
+/** The same for the resources of any table. */
+export function freeName(taken: { has(id: string): boolean }, vm: string, role: string): string {
   const word = role.slice(0, LONGEST_ROLE).replace(/-+$/, '')
   for (let attempt = 1; ; attempt++) {
     const suffix = attempt === 1 ? `-${word}` : `-${word}-${attempt}`
     const excess = Math.max(0, localName(vm).length + suffix.length - LONGEST_NAME)
     const name = vm.slice(0, vm.length - excess).replace(/-+$/, '') + suffix
-    if (!state.volumes.has(name)) return name
+    if (!taken.has(name)) return name
   }
 }
 

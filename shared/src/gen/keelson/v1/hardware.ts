@@ -2372,6 +2372,11 @@ export interface LoadReading {
   fiveMinutes: number;
   /** Over fifteen minutes. */
   fifteenMinutes: number;
+  /**
+   * Time since boot in which the CPUs were busy, averaged over them, in seconds. Its rate is the
+   * CPU utilization.
+   */
+  cpuBusySeconds?: number | undefined;
 }
 
 /** Clock synchronization metrics. */
@@ -12591,7 +12596,7 @@ export const MemoryReading: MessageFns<MemoryReading> = {
 };
 
 function createBaseLoadReading(): LoadReading {
-  return { oneMinute: 0, fiveMinutes: 0, fifteenMinutes: 0 };
+  return { oneMinute: 0, fiveMinutes: 0, fifteenMinutes: 0, cpuBusySeconds: undefined };
 }
 
 export const LoadReading: MessageFns<LoadReading> = {
@@ -12604,6 +12609,9 @@ export const LoadReading: MessageFns<LoadReading> = {
     }
     if (message.fifteenMinutes !== 0) {
       writer.uint32(25).double(message.fifteenMinutes);
+    }
+    if (message.cpuBusySeconds !== undefined) {
+      writer.uint32(33).double(message.cpuBusySeconds);
     }
     return writer;
   },
@@ -12645,6 +12653,14 @@ export const LoadReading: MessageFns<LoadReading> = {
             message.fifteenMinutes = reader.double();
             continue;
           }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.cpuBusySeconds = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12674,6 +12690,11 @@ export const LoadReading: MessageFns<LoadReading> = {
         : isSet(object.fifteen_minutes)
         ? globalThis.Number(object.fifteen_minutes)
         : 0,
+      cpuBusySeconds: isSet(object.cpuBusySeconds)
+        ? globalThis.Number(object.cpuBusySeconds)
+        : isSet(object.cpu_busy_seconds)
+        ? globalThis.Number(object.cpu_busy_seconds)
+        : undefined,
     };
   },
 
@@ -12688,6 +12709,9 @@ export const LoadReading: MessageFns<LoadReading> = {
     if (message.fifteenMinutes !== 0) {
       obj.fifteenMinutes = floatToJson(message.fifteenMinutes);
     }
+    if (message.cpuBusySeconds !== undefined) {
+      obj.cpuBusySeconds = floatToJson(message.cpuBusySeconds);
+    }
     return obj;
   },
 
@@ -12699,6 +12723,7 @@ export const LoadReading: MessageFns<LoadReading> = {
     message.oneMinute = object.oneMinute ?? 0;
     message.fiveMinutes = object.fiveMinutes ?? 0;
     message.fifteenMinutes = object.fifteenMinutes ?? 0;
+    message.cpuBusySeconds = object.cpuBusySeconds ?? undefined;
     return message;
   },
 };

@@ -63,9 +63,9 @@ export const OperationKind = {
   OPERATION_KIND_BACKUP_CREATE: 20,
   /** OPERATION_KIND_BACKUP_VERIFY - Compares the checksums of a backup. Can be cancelled. */
   OPERATION_KIND_BACKUP_VERIFY: 21,
-  /** OPERATION_KIND_BACKUP_RESTORE - Restores a backup. Cancelling removes the new volume or VM. */
+  /** OPERATION_KIND_BACKUP_RESTORE - Restores a backup. Cancelling removes the new volume or VM, or undoes a restore in place. */
   OPERATION_KIND_BACKUP_RESTORE: 22,
-  /** OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK - Rolls a VM back to a VM snapshot. Can be cancelled until the VM has stopped. */
+  /** OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK - Rolls a VM back to a VM snapshot or a backup. Can be cancelled until its disks change. */
   OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK: 30,
   /** OPERATION_KIND_VIRTUAL_MACHINE_CLONE - Copies the disks of a cloned VM. Cancelling removes the clone. */
   OPERATION_KIND_VIRTUAL_MACHINE_CLONE: 31,
@@ -346,7 +346,11 @@ export interface Operation {
     | Date
     | undefined;
   /** What a running operation is waiting for. Absent in its first seconds and after it has ended. */
-  waiting?: OperationWait | undefined;
+  waiting?:
+    | OperationWait
+    | undefined;
+  /** "user/NAME", "controller/NAME" or "node/NAME". Absent if it was started before release 0.5.0. */
+  startedBy?: string | undefined;
 }
 
 /** What an operation is waiting for. */
@@ -391,6 +395,8 @@ export interface ListOperationsRequest {
   skip: number;
   /** Whether to return total_size. */
   countTotal: boolean;
+  /** Leave out the operations on cached images, and on the snapshots of clones, exports and backups. */
+  hideInternal?: boolean | undefined;
 }
 
 /** A page of operations. */
@@ -467,6 +473,7 @@ function createBaseOperation(): Operation {
     message: "",
     finishedAt: undefined,
     waiting: undefined,
+    startedBy: undefined,
   };
 }
 
@@ -495,6 +502,9 @@ export const Operation: MessageFns<Operation> = {
     }
     if (message.waiting !== undefined) {
       OperationWait.encode(message.waiting, writer.uint32(66).fork()).join();
+    }
+    if (message.startedBy !== undefined) {
+      writer.uint32(74).string(message.startedBy);
     }
     return writer;
   },
@@ -576,6 +586,14 @@ export const Operation: MessageFns<Operation> = {
             message.waiting = OperationWait.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.startedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -606,6 +624,11 @@ export const Operation: MessageFns<Operation> = {
         ? fromJsonTimestamp(object.finished_at)
         : undefined,
       waiting: isSet(object.waiting) ? OperationWait.fromJSON(object.waiting) : undefined,
+      startedBy: isSet(object.startedBy)
+        ? globalThis.String(object.startedBy)
+        : isSet(object.started_by)
+        ? globalThis.String(object.started_by)
+        : undefined,
     };
   },
 
@@ -635,6 +658,9 @@ export const Operation: MessageFns<Operation> = {
     if (message.waiting !== undefined) {
       obj.waiting = OperationWait.toJSON(message.waiting);
     }
+    if (message.startedBy !== undefined) {
+      obj.startedBy = message.startedBy;
+    }
     return obj;
   },
 
@@ -655,6 +681,7 @@ export const Operation: MessageFns<Operation> = {
     message.waiting = (object.waiting !== undefined && object.waiting !== null)
       ? OperationWait.fromPartial(object.waiting)
       : undefined;
+    message.startedBy = object.startedBy ?? undefined;
     return message;
   },
 };
@@ -803,6 +830,7 @@ function createBaseListOperationsRequest(): ListOperationsRequest {
     orderBy: "",
     skip: 0,
     countTotal: false,
+    hideInternal: undefined,
   };
 }
 
@@ -834,6 +862,9 @@ export const ListOperationsRequest: MessageFns<ListOperationsRequest> = {
     }
     if (message.countTotal !== false) {
       writer.uint32(104).bool(message.countTotal);
+    }
+    if (message.hideInternal !== undefined) {
+      writer.uint32(112).bool(message.hideInternal);
     }
     return writer;
   },
@@ -923,6 +954,14 @@ export const ListOperationsRequest: MessageFns<ListOperationsRequest> = {
             message.countTotal = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.hideInternal = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -972,6 +1011,11 @@ export const ListOperationsRequest: MessageFns<ListOperationsRequest> = {
         : isSet(object.count_total)
         ? globalThis.Boolean(object.count_total)
         : false,
+      hideInternal: isSet(object.hideInternal)
+        ? globalThis.Boolean(object.hideInternal)
+        : isSet(object.hide_internal)
+        ? globalThis.Boolean(object.hide_internal)
+        : undefined,
     };
   },
 
@@ -1004,6 +1048,9 @@ export const ListOperationsRequest: MessageFns<ListOperationsRequest> = {
     if (message.countTotal !== false) {
       obj.countTotal = message.countTotal;
     }
+    if (message.hideInternal !== undefined) {
+      obj.hideInternal = message.hideInternal;
+    }
     return obj;
   },
 
@@ -1021,6 +1068,7 @@ export const ListOperationsRequest: MessageFns<ListOperationsRequest> = {
     message.orderBy = object.orderBy ?? "";
     message.skip = object.skip ?? 0;
     message.countTotal = object.countTotal ?? false;
+    message.hideInternal = object.hideInternal ?? undefined;
     return message;
   },
 };

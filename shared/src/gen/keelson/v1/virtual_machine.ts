@@ -728,7 +728,7 @@ export interface VirtualMachineRescue {
 
 /** A rollback in progress. The VM is halted until it ends. */
 export interface VirtualMachineRollback {
-  /** Name of the VM snapshot. */
+  /** Name of the VM snapshot. With a backup, the snapshot that is taken before the disks change. */
   snapshot: string;
   /** Name of the operation. */
   operation: string;
@@ -738,6 +738,20 @@ export interface VirtualMachineRollback {
   runPolicy: RunPolicy;
   /** Whether a VM with the run policy MANUAL is started afterward. */
   poweredOn: boolean;
+  /** The backup that overwrites the disks; absent in a rollback to a snapshot. */
+  backup?:
+    | string
+    | undefined;
+  /** With a backup, the operation that takes the snapshot, once the VM has stopped. */
+  snapshotOperation?:
+    | string
+    | undefined;
+  /** With a backup, the operation that writes the disks. Cancelling it returns them to the snapshot. */
+  restoreOperation?:
+    | string
+    | undefined;
+  /** Why the backup was not restored, while the disks return to the snapshot. */
+  failure?: string | undefined;
 }
 
 /** An engine's status report for a VM. */
@@ -1376,7 +1390,15 @@ export interface RollbackVirtualMachineRequest {
    */
   requestId: string;
   /** FAILED_PRECONDITION unless the resource has this meta.uid. */
-  expectedUid?: string | undefined;
+  expectedUid?:
+    | string
+    | undefined;
+  /**
+   * One of the VM's backups, instead of a snapshot. The VM is stopped and snapshotted, and the
+   * backup overwrites its writable disks. Its spec does not change. If the restore fails, the disks
+   * return to that snapshot.
+   */
+  backup?: string | undefined;
 }
 
 /** The VM being rolled back. */
@@ -1389,6 +1411,8 @@ export interface RollbackVirtualMachineResponse {
   operation: string;
   /** Volumes that were attached after the snapshot. The rollback detaches and keeps them. */
   detachedVolumes: string[];
+  /** Volumes that the backup overwrites. */
+  overwrittenVolumes: string[];
 }
 
 /** A VM or VM snapshot to clone. */
@@ -3163,7 +3187,17 @@ export const VirtualMachineRescue: MessageFns<VirtualMachineRescue> = {
 };
 
 function createBaseVirtualMachineRollback(): VirtualMachineRollback {
-  return { snapshot: "", operation: "", restoring: false, runPolicy: 0, poweredOn: false };
+  return {
+    snapshot: "",
+    operation: "",
+    restoring: false,
+    runPolicy: 0,
+    poweredOn: false,
+    backup: undefined,
+    snapshotOperation: undefined,
+    restoreOperation: undefined,
+    failure: undefined,
+  };
 }
 
 export const VirtualMachineRollback: MessageFns<VirtualMachineRollback> = {
@@ -3182,6 +3216,18 @@ export const VirtualMachineRollback: MessageFns<VirtualMachineRollback> = {
     }
     if (message.poweredOn !== false) {
       writer.uint32(40).bool(message.poweredOn);
+    }
+    if (message.backup !== undefined) {
+      writer.uint32(50).string(message.backup);
+    }
+    if (message.snapshotOperation !== undefined) {
+      writer.uint32(58).string(message.snapshotOperation);
+    }
+    if (message.restoreOperation !== undefined) {
+      writer.uint32(66).string(message.restoreOperation);
+    }
+    if (message.failure !== undefined) {
+      writer.uint32(74).string(message.failure);
     }
     return writer;
   },
@@ -3239,6 +3285,38 @@ export const VirtualMachineRollback: MessageFns<VirtualMachineRollback> = {
             message.poweredOn = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.backup = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.snapshotOperation = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.restoreOperation = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3266,6 +3344,18 @@ export const VirtualMachineRollback: MessageFns<VirtualMachineRollback> = {
         : isSet(object.powered_on)
         ? globalThis.Boolean(object.powered_on)
         : false,
+      backup: isSet(object.backup) ? globalThis.String(object.backup) : undefined,
+      snapshotOperation: isSet(object.snapshotOperation)
+        ? globalThis.String(object.snapshotOperation)
+        : isSet(object.snapshot_operation)
+        ? globalThis.String(object.snapshot_operation)
+        : undefined,
+      restoreOperation: isSet(object.restoreOperation)
+        ? globalThis.String(object.restoreOperation)
+        : isSet(object.restore_operation)
+        ? globalThis.String(object.restore_operation)
+        : undefined,
+      failure: isSet(object.failure) ? globalThis.String(object.failure) : undefined,
     };
   },
 
@@ -3286,6 +3376,18 @@ export const VirtualMachineRollback: MessageFns<VirtualMachineRollback> = {
     if (message.poweredOn !== false) {
       obj.poweredOn = message.poweredOn;
     }
+    if (message.backup !== undefined) {
+      obj.backup = message.backup;
+    }
+    if (message.snapshotOperation !== undefined) {
+      obj.snapshotOperation = message.snapshotOperation;
+    }
+    if (message.restoreOperation !== undefined) {
+      obj.restoreOperation = message.restoreOperation;
+    }
+    if (message.failure !== undefined) {
+      obj.failure = message.failure;
+    }
     return obj;
   },
 
@@ -3299,6 +3401,10 @@ export const VirtualMachineRollback: MessageFns<VirtualMachineRollback> = {
     message.restoring = object.restoring ?? false;
     message.runPolicy = object.runPolicy ?? 0;
     message.poweredOn = object.poweredOn ?? false;
+    message.backup = object.backup ?? undefined;
+    message.snapshotOperation = object.snapshotOperation ?? undefined;
+    message.restoreOperation = object.restoreOperation ?? undefined;
+    message.failure = object.failure ?? undefined;
     return message;
   },
 };
@@ -9136,7 +9242,15 @@ export const ReportKubeVirtResponse: MessageFns<ReportKubeVirtResponse> = {
 };
 
 function createBaseRollbackVirtualMachineRequest(): RollbackVirtualMachineRequest {
-  return { name: "", snapshot: "", restart: false, dryRun: false, requestId: "", expectedUid: undefined };
+  return {
+    name: "",
+    snapshot: "",
+    restart: false,
+    dryRun: false,
+    requestId: "",
+    expectedUid: undefined,
+    backup: undefined,
+  };
 }
 
 export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineRequest> = {
@@ -9158,6 +9272,9 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     }
     if (message.expectedUid !== undefined) {
       writer.uint32(50).string(message.expectedUid);
+    }
+    if (message.backup !== undefined) {
+      writer.uint32(58).string(message.backup);
     }
     return writer;
   },
@@ -9223,6 +9340,14 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
             message.expectedUid = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.backup = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9255,6 +9380,7 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
         : isSet(object.expected_uid)
         ? globalThis.String(object.expected_uid)
         : undefined,
+      backup: isSet(object.backup) ? globalThis.String(object.backup) : undefined,
     };
   },
 
@@ -9278,6 +9404,9 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     if (message.expectedUid !== undefined) {
       obj.expectedUid = message.expectedUid;
     }
+    if (message.backup !== undefined) {
+      obj.backup = message.backup;
+    }
     return obj;
   },
 
@@ -9294,12 +9423,13 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     message.dryRun = object.dryRun ?? false;
     message.requestId = object.requestId ?? "";
     message.expectedUid = object.expectedUid ?? undefined;
+    message.backup = object.backup ?? undefined;
     return message;
   },
 };
 
 function createBaseRollbackVirtualMachineResponse(): RollbackVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", detachedVolumes: [] };
+  return { virtualMachine: undefined, operation: "", detachedVolumes: [], overwrittenVolumes: [] };
 }
 
 export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineResponse> = {
@@ -9312,6 +9442,9 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
     }
     for (const v of message.detachedVolumes) {
       writer.uint32(26).string(v!);
+    }
+    for (const v of message.overwrittenVolumes) {
+      writer.uint32(34).string(v!);
     }
     return writer;
   },
@@ -9353,6 +9486,14 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
             message.detachedVolumes.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.overwrittenVolumes.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9378,6 +9519,11 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
         : globalThis.Array.isArray(object?.detached_volumes)
         ? object.detached_volumes.map((e: any) => globalThis.String(e))
         : [],
+      overwrittenVolumes: globalThis.Array.isArray(object?.overwrittenVolumes)
+        ? object.overwrittenVolumes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.overwritten_volumes)
+        ? object.overwritten_volumes.map((e: any) => globalThis.String(e))
+        : [],
     };
   },
 
@@ -9391,6 +9537,9 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
     }
     if (message.detachedVolumes?.length) {
       obj.detachedVolumes = message.detachedVolumes;
+    }
+    if (message.overwrittenVolumes?.length) {
+      obj.overwrittenVolumes = message.overwrittenVolumes;
     }
     return obj;
   },
@@ -9407,6 +9556,7 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
       : undefined;
     message.operation = object.operation ?? "";
     message.detachedVolumes = object.detachedVolumes?.map((e) => e) || [];
+    message.overwrittenVolumes = object.overwrittenVolumes?.map((e) => e) || [];
     return message;
   },
 };
@@ -11352,6 +11502,7 @@ export const VirtualMachineServiceService = {
   },
   /**
    * Restores a VM's disks, firmware state and compute from a VM snapshot, discarding later writes.
+   * With a backup, restores its disks in place.
    * FAILED_PRECONDITION if the VM is running and restart is not set, or if a replica is offline.
    */
   rollbackVirtualMachine: {
@@ -11606,6 +11757,7 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
   deleteVirtualMachine: handleUnaryCall<DeleteVirtualMachineRequest, DeleteVirtualMachineResponse>;
   /**
    * Restores a VM's disks, firmware state and compute from a VM snapshot, discarding later writes.
+   * With a backup, restores its disks in place.
    * FAILED_PRECONDITION if the VM is running and restart is not set, or if a replica is offline.
    */
   rollbackVirtualMachine: handleUnaryCall<RollbackVirtualMachineRequest, RollbackVirtualMachineResponse>;
@@ -11821,6 +11973,7 @@ export interface VirtualMachineServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Restores a VM's disks, firmware state and compute from a VM snapshot, discarding later writes.
+   * With a backup, restores its disks in place.
    * FAILED_PRECONDITION if the VM is running and restart is not set, or if a replica is offline.
    */
   rollbackVirtualMachine(

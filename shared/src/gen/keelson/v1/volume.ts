@@ -699,6 +699,8 @@ export interface ListVolumesRequest {
   skip: number;
   /** Whether to return total_size. */
   countTotal: boolean;
+  /** Leave out cached images and the temporary volumes of storage migrations. */
+  hideInternal?: boolean | undefined;
 }
 
 /** A page of volumes. */
@@ -4861,6 +4863,7 @@ function createBaseListVolumesRequest(): ListVolumesRequest {
     orderBy: "",
     skip: 0,
     countTotal: false,
+    hideInternal: undefined,
   };
 }
 
@@ -4892,6 +4895,9 @@ export const ListVolumesRequest: MessageFns<ListVolumesRequest> = {
     }
     if (message.countTotal !== false) {
       writer.uint32(104).bool(message.countTotal);
+    }
+    if (message.hideInternal !== undefined) {
+      writer.uint32(112).bool(message.hideInternal);
     }
     return writer;
   },
@@ -4981,6 +4987,14 @@ export const ListVolumesRequest: MessageFns<ListVolumesRequest> = {
             message.countTotal = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.hideInternal = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5030,6 +5044,11 @@ export const ListVolumesRequest: MessageFns<ListVolumesRequest> = {
         : isSet(object.count_total)
         ? globalThis.Boolean(object.count_total)
         : false,
+      hideInternal: isSet(object.hideInternal)
+        ? globalThis.Boolean(object.hideInternal)
+        : isSet(object.hide_internal)
+        ? globalThis.Boolean(object.hide_internal)
+        : undefined,
     };
   },
 
@@ -5062,6 +5081,9 @@ export const ListVolumesRequest: MessageFns<ListVolumesRequest> = {
     if (message.countTotal !== false) {
       obj.countTotal = message.countTotal;
     }
+    if (message.hideInternal !== undefined) {
+      obj.hideInternal = message.hideInternal;
+    }
     return obj;
   },
 
@@ -5079,6 +5101,7 @@ export const ListVolumesRequest: MessageFns<ListVolumesRequest> = {
     message.orderBy = object.orderBy ?? "";
     message.skip = object.skip ?? 0;
     message.countTotal = object.countTotal ?? false;
+    message.hideInternal = object.hideInternal ?? undefined;
     return message;
   },
 };

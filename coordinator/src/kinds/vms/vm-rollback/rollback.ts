@@ -1,41 +1,24 @@
-/**
- * Rolls a VM back to a snapshot.
- *
- *   Stopping    the VM is halted with its reservation, and releases its disks; can be cancelled
- *   Restoring   all volumes roll back, having started in one transaction with the change of spec
- *
- * The VM cannot be changed or started meanwhile, so no guest sees a mix of old and new disks.
- */
+/** The request and the steps that roll a VM back to a snapshot; see `operation.ts`. */
 import {
-  type Operation,
   sameData,
-  subjectName,
   type VirtualMachine,
   type VirtualMachineRollback,
   type VirtualMachineSpec,
   type VmSnapshot,
 } from '@keelson/shared/model'
 import {
-  keepWaiting,
-  type OperationType,
   recordProgress,
   requireNoConflict,
   type StepResult,
   startOperation,
-  waitsOfChild,
 } from '../../../operations/index.ts'
-import {
-  createDraft,
-  type Draft,
-  type OperationRecord,
-  type StateView,
-} from '../../../state/index.ts'
+import { createDraft, type Draft, type PowerState, type StateView } from '../../../state/index.ts'
 import { enforceQuotas } from '../../cluster/tenant/quota.ts'
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
 import { derivedUid, includeDecision, stateAfter } from '../../common/compose.ts'
 import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findSnapshot, findVm, findVolume } from '../../common/lookup.ts'
-import { notPlaceable, refusalOf, refuseOccupied } from '../../common/refuse.ts'
+import { notPlaceable, refuseOccupied } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
 import { isWithheld } from '../../common/vm-holds.ts'
 import {
@@ -49,10 +32,14 @@ import { endInterruption, hasLeftNode, updateKeepingNode } from '../vm/interrupt
 import { hasFinished, needsPlacement } from '../vm/phase.ts'
 import { placeExistingVm, placeRunningVm, withoutPlacement, withPlacement } from '../vm/place.ts'
 import { withReservationFor } from '../vm/reservation.ts'
-import { findVmSnapshot, requireUsable } from './status.ts'
+import { writableDisks } from '../vm-snapshot/disks.ts'
+import { findVmSnapshot, requireUsable } from '../vm-snapshot/status.ts'
 
 /** A guest has two minutes to shut down. A node that takes this long is not going to answer. */
-const STOP_TIMEOUT_MS = 600_000
+export const STOP_TIMEOUT_MS = 600_000
+
+/** Why a rollback from a restored cluster state fails. */
+export const RESTORED_STATE = 'the cluster state was restored while it ran'
 
 /** Starts a rollback. A retry returns the same operation; without an ID, only while that runs. */
 export function decideRollbackVm(
@@ -65,16 +52,13 @@ export function decideRollbackVm(
   const draft = createDraft(state, stamp)
   const retried = retriedRollback(state, `vm/${name}`, requestId, snapshot)
   if (retried) return draft.decision({ name, operation: retried })
-  if (requestId === '' && vm.status.rollback?.snapshot === command.snapshot)
-    return draft.decision({ name, operation: vm.status.rollback.operation })
+  const running = vm.status.rollback
+  if (requestId === '' && running?.snapshot === command.snapshot && !running.backup)
+    return draft.decision({ name, operation: running.operation })
   requireNoConflict(state, `vm/${name}`, 'rollback', 'cannot be rolled back')
   refuseKubernetesOwned('VM', vm.meta, stamp, 'edit')
   requireUsable(state, snapshot, vm)
-  if (needsPlacement(vm.spec) && vm.status.phase !== 'Stopped' && !restart)
-    refuseOccupied(
-      `cannot roll back VM "${name}" while it is ${vm.status.phase}`,
-      'stop it first, or use --restart to stop it now and start it after the rollback',
-    )
+  requireStopped(vm, restart)
   for (const disk of snapshot.status.disks) {
     const user = state.nodeIndex.vmsOf(disk.volume).has(name) ? vm : undefined
     refuseRollback(state, findVolume(state, disk.volume), findSnapshot(state, disk.snapshot), user)
@@ -94,60 +78,33 @@ export function decideRollbackVm(
     snapshot: command.snapshot,
     operation,
     restoring: false,
-    runPolicy: hasFinished(vm) ? 'Halted' : vm.spec.runPolicy,
-    poweredOn: (restart || isWithheld(state, vm)) && vm.status.poweredOn === true,
+    ...powerAfterRollback(state, vm, restart),
   }
   draft.put('virtualMachine', name, { ...halted, status: { ...halted.status, rollback } })
   draft.event('Normal', 'VirtualMachineRollback', `vm/${name}`, `to ${command.snapshot}`)
   return draft.decision({ name, operation, volumes: detached })
 }
 
-/** The state machine of a rollback. */
-export const vmRollback: OperationType<VirtualMachine, 'Stopping' | 'Restoring'> = {
-  kind: 'VirtualMachineRollback',
-  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
-  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
-  stageOf: ({ status }) => (status.rollback?.restoring ? 'Restoring' : 'Stopping'),
-  stages: {
-    Stopping: { Failed: abandon, Restoring: restore, Cancelled: (draft, vm) => end(draft, vm, '') },
-    Restoring: { Failed: failOnLostDisk, Succeeded: finish },
-  },
-  claims({ meta, status: { rollback } }) {
-    // The rollback's own updates of the VM are decided without this field.
-    if (!rollback) return []
-    return [
-      {
-        subject: `vm/${meta.name}`,
-        activity: 'rolling-back-vm',
-        description: `it is being rolled back to snapshot "${rollback.snapshot}"`,
-      },
-      {
-        subject: `vm-snapshot/${rollback.snapshot}`,
-        activity: 'reading',
-        description: 'it is in use by a rollback',
-      },
-    ]
-  },
-  waitingFor(state, { status: { disks, lastNode = '', node, rollback } }) {
-    if (!rollback?.restoring)
-      return [{ reason: 'the VM to stop and release its disks', node: node || lastNode }]
-    return disks.flatMap(({ volume }) =>
-      waitsOfChild(state.runningOperation('VolumeRollback', `volume/${volume}`)),
-    )
-  },
-  onNodeLost: {
-    Stopping(draft, vm, loss) {
-      // Deleting the node releases the disks.
-      if (loss.cause === 'deleted') return { action: 'wait' }
-      const [record, message = ''] = end(draft, vm, `${loss.message}; no disk was changed`)!
-      return { action: 'fail', record, message }
-    },
-    Restoring: keepWaiting,
-  },
-  nodeTimeoutMs: () => STOP_TIMEOUT_MS,
-  blocksWorkload: true,
-  whyNotCancellable: ({ meta }) =>
-    `the disks of VM "${meta.name}" are being replaced; this can no longer be cancelled`,
+/** Raises FAILED_PRECONDITION if the rollback would stop a guest without having been asked to. */
+export function requireStopped({ meta, spec, status }: VirtualMachine, restart: boolean): void {
+  if (!needsPlacement(spec) || status.phase === 'Stopped' || restart) return
+
+  refuseOccupied(
+    `cannot roll back VM "${meta.name}" while it is ${status.phase}`,
+    'stop it first, or use --restart to stop it now and start it after the rollback',
+  )
+}
+
+/** The power state that the VM gets back when the rollback ends. */
+export function powerAfterRollback(
+  state: StateView,
+  vm: VirtualMachine,
+  restart: boolean,
+): PowerState {
+  return {
+    runPolicy: hasFinished(vm) ? 'Halted' : vm.spec.runPolicy,
+    poweredOn: (restart || isWithheld(state, vm)) && vm.status.poweredOn === true,
+  }
 }
 
 /** Compute and disks come from the snapshot. Addresses, rules and policies stay as they are. */
@@ -161,7 +118,8 @@ function restoredSpec({ spec }: VirtualMachine, { status }: VmSnapshot): Virtual
   return { ...spec, compute: status.vmSpec.compute, disks }
 }
 
-function withoutRollback(vm: VirtualMachine): VirtualMachine {
+/** The VM without the record of its rollback, whose claim would refuse an update. */
+export function withoutRollback(vm: VirtualMachine): VirtualMachine {
   const { rollback: _, ...status } = vm.status
   return { ...vm, status }
 }
@@ -187,20 +145,19 @@ function placeRestored(draft: Draft, vm: VirtualMachine): void {
 }
 
 /** The node must also have removed the domain, whose firmware files would outlive the rollback. */
-function isReleased(state: StateView, vm: VirtualMachine): boolean {
+export function isReleased(state: StateView, vm: VirtualMachine): boolean {
   if (!hasLeftNode(state, vm)) return false
 
-  const disks = state.table('vmSnapshot').get(vm.status.rollback!.snapshot)?.status.disks ?? []
-  return !disks
-    .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+  const { backup, snapshot } = vm.status.rollback!
+  const saved = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
+  const volumes = backup ? writableDisks(vm.spec).map(volumeOf) : saved.map(({ volume }) => volume)
+  return !volumes
+    .flatMap((volume) => state.volumes.get(volume) ?? [])
     .some((volume) => nodeUsingVolume(state, volume))
 }
 
-function restore(
-  draft: Draft,
-  vm: VirtualMachine,
-  operation: Operation,
-): StepResult<VirtualMachine> {
+/** Starts to roll all volumes back, once they are released. Raises if one cannot be. */
+export function rollDisksBack(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   if (!isReleased(draft.state, vm)) return undefined
   const rollback = { ...vm.status.rollback!, restoring: true }
   const saved = findVmSnapshot(draft.state, rollback.snapshot)
@@ -218,27 +175,15 @@ function restore(
   }
   const restored = draft.get('virtualMachine', vm.meta.name)!
   const message = `rolling the disks back to ${rollback.snapshot}`
-  recordProgress(draft, operation.meta.name, { message, progressPercent: 50 })
+  recordProgress(draft, rollback.operation, { message, progressPercent: 50 })
   return [{ ...restored, status: { ...restored.status, rollback } }]
 }
 
-function abandon(
-  draft: Draft,
+/** Ends the rollback, with the VM halted, if a disk can no longer be rolled back. */
+export function failOnLostDisk(
+  { stamp, state }: Draft,
   vm: VirtualMachine,
-  operation: OperationRecord,
 ): StepResult<VirtualMachine> {
-  // The request did not cover what the guest has written since the backup.
-  if (operation.isRestored) return end(draft, vm, 'the cluster state was restored while it ran')
-
-  const { stamp, state } = draft
-  const isLate = stamp.now - operation.meta.createdAt > STOP_TIMEOUT_MS && !isReleased(state, vm)
-  const problem = isLate
-    ? `the VM's disks are still in use after ${STOP_TIMEOUT_MS / 60_000} minutes`
-    : refusalOf(() => restore(createDraft(state, stamp), vm, operation))
-  return problem === undefined ? undefined : end(draft, vm, `${problem}; no disk was changed`)
-}
-
-function failOnLostDisk({ stamp, state }: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const lost = vm.status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return true
@@ -253,14 +198,21 @@ function failOnLostDisk({ stamp, state }: Draft, vm: VirtualMachine): StepResult
   return [halted, `${problem}; the VM stays halted, so check its disks`]
 }
 
-function finish(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
+/** Ends the rollback once all volumes have been rolled back. */
+export function finishRollback(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const { disks, rollback } = vm.status
   if (disks.some(({ volume }) => draft.get('volume', volume)?.status.rollback)) return undefined
-  return end(draft, vm, `rolled back to ${rollback!.snapshot}`)
+
+  const { failure, snapshot } = rollback!
+  return endRollback(draft, vm, `${failure ? `${failure}; ` : ''}rolled back to ${snapshot}`)
 }
 
 /** Gives the VM its run policy back. */
-function end(draft: Draft, vm: VirtualMachine, message: string): StepResult<VirtualMachine> {
+export function endRollback(
+  draft: Draft,
+  vm: VirtualMachine,
+  message: string,
+): StepResult<VirtualMachine> {
   draft.put('virtualMachine', vm.meta.name, withoutRollback(vm))
   return endInterruption(draft, vm.meta.name, vm.status.rollback!, message)
 }

@@ -1,0 +1,169 @@
+/**
+ * The state machine of a VM rollback, to a snapshot or to a backup.
+ *
+ *   Stopping     the VM is halted with its reservation, and releases its disks
+ *   Saving       for a backup: the stopped VM gets a snapshot
+ *   Overwriting  for a backup: a restore writes the disks; if it fails, Restoring undoes it
+ *   Restoring    all volumes roll back, having started in one transaction with the change of spec
+ *
+ * The VM cannot be changed or started meanwhile, so no guest sees a mix of old and new disks.
+ */
+import { subjectName, type VirtualMachine } from '@keelson/shared/model'
+import {
+  type Claim,
+  keepWaiting,
+  type OperationType,
+  type StepResult,
+  type Wait,
+  waitsOfChild,
+} from '../../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type OperationRecord,
+  type StateView,
+} from '../../../state/index.ts'
+import { targetClaim } from '../../backups/backup/lookup.ts'
+import { refusalOf } from '../../common/refuse.ts'
+import {
+  endRollback,
+  failOnLostDisk,
+  finishRollback,
+  isReleased,
+  RESTORED_STATE,
+  rollDisksBack,
+  STOP_TIMEOUT_MS,
+} from './rollback.ts'
+import {
+  cancelSaving,
+  childOf,
+  failWhileOverwriting,
+  failWhileSaving,
+  finishOverwriting,
+  overwriteDisks,
+  saveDisks,
+  undoOverwriting,
+} from './to-backup.ts'
+
+type Stage = 'Stopping' | 'Saving' | 'Overwriting' | 'Restoring'
+
+/** Rolls a VM back. */
+export const vmRollback: OperationType<VirtualMachine, Stage> = {
+  kind: 'VirtualMachineRollback',
+  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
+  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
+  stageOf,
+  stages: {
+    Stopping: {
+      Failed: failWhileStopping,
+      Saving: saveDisks,
+      Restoring: rollDisksBack,
+      Cancelled: (draft, vm) => endRollback(draft, vm, ''),
+    },
+    Saving: { Failed: failWhileSaving, Overwriting: overwriteDisks, Cancelled: cancelSaving },
+    Overwriting: {
+      Failed: failWhileOverwriting,
+      Succeeded: finishOverwriting,
+      Restoring: undoOverwriting,
+    },
+    Restoring: { Failed: failWhileRestoring, Succeeded: finishRollback },
+  },
+  claims,
+  waitingFor,
+  onNodeLost: {
+    Stopping(draft, vm, loss) {
+      // Deleting the node releases the disks.
+      if (loss.cause === 'deleted') return { action: 'wait' }
+      const [record, message = ''] = endRollback(draft, vm, `${loss.message}; no disk was changed`)!
+      return { action: 'fail', record, message }
+    },
+    Saving: keepWaiting,
+    Overwriting: keepWaiting,
+    Restoring: keepWaiting,
+  },
+  nodeTimeoutMs: () => STOP_TIMEOUT_MS,
+  blocksWorkload: true,
+  percentOf: (vm, state) =>
+    stageOf(vm) === 'Overwriting' ? (childOf(state, vm)?.progressPercent ?? 0) : 0,
+  whyNotCancellable(vm) {
+    const advice =
+      stageOf(vm) === 'Overwriting'
+        ? `to return them to their snapshot, cancel the backup restore ${vm.status.rollback!.restoreOperation}`
+        : 'this can no longer be cancelled'
+    return `the disks of VM "${vm.meta.name}" are being replaced; ${advice}`
+  },
+}
+
+function stageOf({ status: { rollback } }: VirtualMachine): Stage {
+  if (rollback?.restoring) return 'Restoring'
+  if (rollback?.restoreOperation) return 'Overwriting'
+  return rollback?.snapshotOperation ? 'Saving' : 'Stopping'
+}
+
+function claims({ meta, status: { rollback } }: VirtualMachine, state: StateView): Claim[] {
+  // The rollback's own updates of the VM are decided without this field.
+  if (!rollback) return []
+
+  const backup = state.table('dataBackup').get(rollback.backup ?? '')
+  const source = backup ? `backup "${backup.meta.name}"` : `snapshot "${rollback.snapshot}"`
+  const reading = (subject: string): Claim => ({
+    subject,
+    activity: 'reading',
+    description: 'it is in use by a rollback',
+  })
+
+  return [
+    {
+      subject: `vm/${meta.name}`,
+      activity: 'rolling-back-vm',
+      description: `it is being rolled back to ${source}`,
+    },
+    reading(`vm-snapshot/${rollback.snapshot}`),
+    ...(backup ? [reading(`backup/${backup.meta.name}`), targetClaim(backup)] : []),
+  ]
+}
+
+function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
+  const { disks, lastNode = '', node } = vm.status
+
+  switch (stageOf(vm)) {
+    case 'Stopping':
+      return [{ reason: 'the VM to stop and release its disks', node: node || lastNode }]
+    case 'Saving':
+      return waitsOfChild(childOf(state, vm))
+    case 'Overwriting':
+      return [
+        ...waitsOfChild(childOf(state, vm)),
+        { reason: 'all replicas, to undo the failed restore', expectedMs: STOP_TIMEOUT_MS },
+      ]
+    case 'Restoring':
+      return disks.flatMap(({ volume }) =>
+        waitsOfChild(state.runningOperation('VolumeRollback', `volume/${volume}`)),
+      )
+  }
+}
+
+function failWhileStopping(
+  draft: Draft,
+  vm: VirtualMachine,
+  operation: OperationRecord,
+): StepResult<VirtualMachine> {
+  // The request did not cover what the guest has written since the backup.
+  if (operation.isRestored) return endRollback(draft, vm, RESTORED_STATE)
+
+  const { stamp, state } = draft
+  const nextStep = vm.status.rollback!.backup ? saveDisks : rollDisksBack
+  const isLate = stamp.now - operation.meta.createdAt > STOP_TIMEOUT_MS && !isReleased(state, vm)
+  const problem = isLate
+    ? `the VM's disks are still in use after ${STOP_TIMEOUT_MS / 60_000} minutes`
+    : refusalOf(() => nextStep(createDraft(state, stamp), vm))
+
+  if (problem === undefined) return undefined
+  return endRollback(draft, vm, `${problem}; no disk was changed`)
+}
+
+/** A rollback that has only undone a failed restore has not done what was asked. */
+function failWhileRestoring(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
+  const isUndo = vm.status.rollback!.failure !== undefined
+  return failOnLostDisk(draft, vm) ?? (isUndo ? finishRollback(draft, vm) : undefined)
+}

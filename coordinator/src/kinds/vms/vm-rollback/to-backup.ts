@@ -1,0 +1,229 @@
+/** The request and the steps of a rollback that restores a backup over its VM. */
+import type { Operation, VirtualMachine, VirtualMachineRollback } from '@keelson/shared/model'
+import {
+  recordProgress,
+  requireNoConflict,
+  type StepResult,
+  startOperation,
+} from '../../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type OperationRecord,
+  type StateView,
+} from '../../../state/index.ts'
+import { findReadyBackup } from '../../backups/backup/lookup.ts'
+import { matchDisks, startInPlaceRestore } from '../../backups/backup/restore-in-place.ts'
+import { enforceQuotas } from '../../cluster/tenant/quota.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { derivedUid, includeDecision } from '../../common/compose.ts'
+import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
+import { findVm } from '../../common/lookup.ts'
+import { refusalOf, refuseInvalid } from '../../common/refuse.ts'
+import { recordRequest, retriedRollback } from '../../common/request-id.ts'
+import { decideWithCopySpace } from '../../copy-space.ts'
+import { checkDesiredStateSize } from '../../limits/desired-state.ts'
+import { endInterruption, updateKeepingNode, withVmAtRest } from '../vm/interruption.ts'
+import { powerStateOf } from '../vm/phase.ts'
+import { refuseVm } from '../vm/place.ts'
+import { freeName } from '../vm/volume-names.ts'
+import { decideCreateVmSnapshot } from '../vm-snapshot/snapshot.ts'
+import { findVmSnapshot, markVmSnapshotDeleting, requireUsable } from '../vm-snapshot/status.ts'
+import {
+  endRollback,
+  isReleased,
+  powerAfterRollback,
+  RESTORED_STATE,
+  requireStopped,
+  rollDisksBack,
+  STOP_TIMEOUT_MS,
+  withoutRollback,
+} from './rollback.ts'
+
+type Result = StepResult<VirtualMachine>
+
+/** Starts the rollback. A retry returns the same operation; without an ID, only while that runs. */
+export function decideRollbackToBackup(
+  state: StateView,
+  command: CommandOf<'RollbackVirtualMachine'>,
+): Decision {
+  const { name, requestId, restart, stamp } = command
+  if (command.snapshot !== '') refuseInvalid('name either a VM snapshot or a backup, not both')
+
+  const vm = findVm(state, name)
+  const backup = findReadyBackup(state, command.backup ?? '')
+  const subject = `vm/${name}`
+  const draft = createDraft(state, stamp)
+  const retried = retriedRollback(state, subject, requestId, backup)
+  if (retried) return draft.decision({ name, operation: retried })
+  if (requestId === '' && vm.status.rollback?.backup === backup.meta.name) {
+    return draft.decision({ name, operation: vm.status.rollback.operation })
+  }
+
+  requireNoConflict(state, subject, 'rollback', 'cannot be restored')
+  refuseKubernetesOwned('VM', vm.meta, stamp, 'edit')
+  if (vm.status.rescue) {
+    refuseVm(name, 'is in rescue mode', `leave it first: keelson vm unrescue ${name}`)
+  }
+  requireStopped(vm, restart)
+
+  // Refuses now what would fail after the shutdown.
+  const snapshot = freeName(state.table('vmSnapshot'), name, 'before-restore')
+  startInPlaceRestore(createDraft(state, stamp), vm, backup)
+  startSnapshot(createDraft(state, stamp), name, snapshot)
+
+  const halted = updateKeepingNode(draft, name, { runPolicy: 'Halted' })
+  const message = `waiting for the VM to stop before restoring backup ${backup.meta.name}`
+  const operation = startOperation(draft, 'VirtualMachineRollback', subject, message)
+  recordRequest(draft, operation, requestId, backup)
+  const rollback: VirtualMachineRollback = {
+    ...powerAfterRollback(state, vm, restart),
+    backup: backup.meta.name,
+    snapshot,
+    operation,
+    restoring: false,
+  }
+  draft.put('virtualMachine', name, withRollback(halted, rollback))
+  draft.event('Normal', 'VirtualMachineRollback', subject, `to backup ${backup.meta.name}`)
+
+  const overwrittenVolumes = matchDisks(vm, backup).map(({ volume }) => volume)
+  return draft.decision({ name, operation, overwrittenVolumes })
+}
+
+function withRollback(vm: VirtualMachine, change: Partial<VirtualMachineRollback>): VirtualMachine {
+  return { ...vm, status: { ...vm.status, rollback: { ...vm.status.rollback!, ...change } } }
+}
+
+/** Takes the snapshot as its owner would, within the quota. Returns its operation. */
+function startSnapshot(draft: Draft, virtualMachine: string, name: string): string {
+  const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
+  const command = { type: 'CreateVmSnapshot', stamp, name, labels: {}, virtualMachine } as const
+
+  return includeDecision(draft, (state) => {
+    const decision = decideWithCopySpace(withVmAtRest(state, virtualMachine), (trial) =>
+      decideCreateVmSnapshot(trial, command),
+    )
+    enforceQuotas(state, decision.writes)
+    checkDesiredStateSize(state, decision.writes)
+    return decision
+  }).operation!
+}
+
+/** The snapshot or restore that the rollback started last. */
+export function childOf(state: StateView, { status }: VirtualMachine): Operation | undefined {
+  const { restoreOperation, snapshotOperation } = status.rollback ?? {}
+  return state.operations.get(restoreOperation ?? snapshotOperation ?? '')
+}
+
+/** Snapshots the VM once it has stopped, so that the snapshot has every write of the guest. */
+export function saveDisks(draft: Draft, vm: VirtualMachine): Result {
+  const { backup, operation, snapshot } = vm.status.rollback!
+  if (!backup || !isReleased(draft.state, vm)) return undefined
+
+  const snapshotOperation = startSnapshot(draft, vm.meta.name, snapshot)
+  recordProgress(draft, operation, { message: `taking snapshot ${snapshot}` })
+  return [withRollback(vm, { snapshotOperation })]
+}
+
+/** Starts the restore once the snapshot is complete. Raises if that would not be safe. */
+export function overwriteDisks(draft: Draft, vm: VirtualMachine): Result {
+  const { state } = draft
+  const { name } = vm.meta
+  const { backup = '', operation, snapshot } = vm.status.rollback!
+  const child = childOf(state, vm)
+  if (child?.phase === 'Running') return undefined
+
+  if (child && child.phase !== 'Succeeded') refuseVm(name, `got no snapshot: ${child.message}`)
+  requireUsable(state, findVmSnapshot(state, snapshot), vm)
+  if (!isReleased(state, vm)) refuseVm(name, 'has a disk that was attached after the snapshot')
+
+  const restoreOperation = startInPlaceRestore(draft, vm, findReadyBackup(state, backup))
+  recordProgress(draft, operation, { message: `restoring backup ${backup}` })
+  return [withRollback(draft.get('virtualMachine', name)!, { restoreOperation })]
+}
+
+/** Ends the rollback if its snapshot has failed, or the restore cannot start. */
+export function failWhileSaving(
+  draft: Draft,
+  vm: VirtualMachine,
+  operation: OperationRecord,
+): Result {
+  if (operation.isRestored) return leaveAsItIs(draft, vm, RESTORED_STATE)
+
+  const problem = refusalOf(() => overwriteDisks(createDraft(draft.state, draft.stamp), vm))
+  if (problem === undefined) return undefined
+  return cancelSaving(draft, vm, operation, `${problem}; no disk was changed`)
+}
+
+/** Deletes the snapshot, which could be inconsistent if the guest started before it is complete. */
+export function cancelSaving(
+  draft: Draft,
+  vm: VirtualMachine,
+  operation: OperationRecord,
+  message = '',
+): Result {
+  // The disks may have been overwritten since, which makes the snapshot their only copy.
+  if (operation.isRestored) return leaveAsItIs(draft, vm, RESTORED_STATE)
+
+  const snapshot = draft.get('vmSnapshot', vm.status.rollback!.snapshot)
+  if (snapshot && snapshot.meta.deletionRequestedAt === undefined) {
+    markVmSnapshotDeleting(draft, snapshot)
+  }
+  return endRollback(draft, vm, message)
+}
+
+/** Starts the VM once the backup has been written and read back. */
+export function finishOverwriting(draft: Draft, vm: VirtualMachine): Result {
+  if (childOf(draft.state, vm)?.phase !== 'Succeeded') return undefined
+
+  const { backup, snapshot } = vm.status.rollback!
+  const message = `restored from backup ${backup} (snapshot ${snapshot} has the previous data)`
+  return endRollback(draft, vm, message)
+}
+
+/** Why the restore has ended without success; undefined if it has not. */
+function restoreFailure(state: StateView, vm: VirtualMachine): string | undefined {
+  const { message = 'its result is unknown', phase } = childOf(state, vm) ?? {}
+  if (phase === 'Running' || phase === 'Succeeded') return undefined
+  return `backup ${vm.status.rollback!.backup} was not restored: ${message}`
+}
+
+/** Returns partly written disks to the snapshot, as soon as they can be rolled back. */
+export function undoOverwriting(draft: Draft, vm: VirtualMachine): Result {
+  const failure = restoreFailure(draft.state, vm)
+  if (!failure || whyNotUndoable(draft, vm)) return undefined
+  return rollDisksBack(draft, withRollback(vm, { failure }))
+}
+
+function whyNotUndoable({ stamp, state }: Draft, vm: VirtualMachine): string | undefined {
+  if (!isReleased(state, vm)) return 'a node has not released the disks'
+  return refusalOf(() => rollDisksBack(createDraft(state, stamp), vm))
+}
+
+/** Gives up on a failed restore that cannot be undone, so that it does not block a repair. */
+export function failWhileOverwriting(
+  draft: Draft,
+  vm: VirtualMachine,
+  operation: OperationRecord,
+): Result {
+  // The restore may have completed, and the guest may have written since.
+  if (operation.isRestored) return leaveAsItIs(draft, vm, RESTORED_STATE)
+
+  const { stamp, state } = draft
+  const failure = restoreFailure(state, vm)
+  const endedAt = childOf(state, vm)?.finishedAt ?? 0
+  if (!failure || stamp.now - endedAt < STOP_TIMEOUT_MS) return undefined
+
+  const obstacle = whyNotUndoable(draft, vm)
+  return obstacle ? leaveAsItIs(draft, vm, `${failure}; ${obstacle}`) : undefined
+}
+
+/** Ends without starting the VM, because its disks may be partly written. */
+function leaveAsItIs(draft: Draft, vm: VirtualMachine, problem: string): Result {
+  const { name } = vm.meta
+  const remedy = `keelson vm rollback ${name} ${vm.status.rollback!.snapshot}`
+  const message = `${problem}; the disks may be partly overwritten, so the VM was not started; to get the previous data back: ${remedy}`
+
+  draft.put('virtualMachine', name, withoutRollback(vm))
+  return endInterruption(draft, name, powerStateOf(vm), message)
+}

@@ -1,0 +1,126 @@
+/** Restoring a backup over its VM, in a whole coordinator. */
+import { contentUidOf, type Operation, type VirtualMachine } from '@keelson/shared/model'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
+import { vm } from './examples.ts'
+
+const SIZE = { sizeBytes: 2 ** 20, replicas: 2 }
+const RESTORE = { name: 'web', backup: 'monday', restart: true }
+const VOLUMES = ['shop/web-root', 'shop/web-log']
+let cluster: BackupCluster
+
+const web = (): VirtualMachine => cluster.state.virtualMachines.get('shop/web')!
+const snapshots = (): readonly string[] => cluster.state.table('vmSnapshot').sortedIds()
+const contents = (): string[] => VOLUMES.map((id) => contentUidOf(cluster.state.volumes.get(id)!))
+const written = (): string[] =>
+  cluster.store.log.flatMap(({ task }) => (task.type === 'Restore' ? task.volumeUid : []))
+
+function request(changes: object = {}, tenant = 'shop'): Promise<unknown> {
+  return cluster.call('RollbackVirtualMachine', { ...RESTORE, ...changes }, tenant)
+}
+
+async function restore(changes?: object): Promise<() => Operation> {
+  const { operation } = (await request(changes)) as { operation: string }
+  await cluster.wait(25)
+  return () => cluster.state.operations.get(operation)!
+}
+
+beforeEach(async () => {
+  cluster = await startBackupCluster()
+  for (const name of ['shop', 'bank']) {
+    await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  }
+
+  const disks = ['root', 'log'].map((name) => ({ name, newVolume: { spec: SIZE } }))
+  await cluster.run('CreateVirtualMachine', vm('web', { disks }), 'shop')
+  await cluster.wait(11)
+  await cluster.run('CreateBackup', { name: 'monday', virtualMachine: 'web' }, 'shop')
+})
+
+afterEach(async () => {
+  await using ended = cluster
+  expect(ended.state.table('dataBackupRestore').sortedIds()).toEqual([])
+  expect(ended.problems).toEqual([])
+})
+
+it('does what its dry run names, once per request ID, and can be undone and repeated', async () => {
+  const { spec } = web()
+  expect(await request({ dryRun: true })).toMatchObject({
+    overwrittenVolumes: ['web-root', 'web-log'],
+    virtualMachine: { status: { rollback: { snapshot: 'web-before-restore' } } },
+  })
+  expect(web().spec).toEqual(spec)
+
+  const operation = await restore({ requestId: 'once' })
+  await restore({ requestId: 'once' })
+  expect(operation()).toMatchObject({
+    phase: 'Succeeded',
+    startedBy: expect.stringMatching(/^user\//),
+  })
+  expect(written().sort()).toEqual(contents().sort())
+  expect(snapshots()).toEqual(['shop/web-before-restore'])
+  expect(web()).toMatchObject({ spec, status: { phase: 'Running' } })
+
+  const undo = await restore({ backup: '', snapshot: 'web-before-restore' })
+  const again = await restore()
+  expect([undo().phase, again().phase]).toEqual(['Succeeded', 'Succeeded'])
+  expect(written().slice(2).sort()).toEqual(contents().sort())
+  expect(snapshots()).toContain('shop/web-before-restore-2')
+})
+
+it.each(['fails', 'is cancelled'])('returns to the snapshot if the restore %s', async (fate) => {
+  const before = contents()
+  cluster.store.faults.set('Restore', 'Hang')
+  const operation = await restore()
+
+  expect(web().status.phase).toBe('Stopped')
+  for (const [method, fields] of Object.entries({
+    UpdateVirtualMachine: { name: 'web', runPolicy: 'RUN_POLICY_ALWAYS' },
+    DeleteVmSnapshot: { name: 'web-before-restore' },
+    DeleteBackup: { name: 'monday' },
+    ResizeVolume: { name: 'web-log', sizeBytes: 2 ** 23 },
+  })) {
+    await expect(cluster.call(method, fields, 'shop'), method).rejects.toMatchObject({
+      code: 'FAILED_PRECONDITION',
+    })
+  }
+
+  if (fate === 'fails') cluster.store.faults.set('Restore', 'Damaged')
+  else await cluster.call('CancelOperation', { name: web().status.rollback!.restoreOperation })
+  await cluster.wait(25)
+
+  expect(operation().phase).toBe('Failed')
+  expect(operation().message).toMatch(/was not restored.*rolled back to shop\/web-before-restore/)
+  expect(contents().filter((uid) => before.includes(uid))).toEqual([])
+  expect(web().status.phase).toBe('Running')
+})
+
+it('is refused before the VM stops', async () => {
+  await cluster.run('CreateBackup', { name: 'log', volume: 'web-log' }, 'shop')
+
+  await expect(request({ restart: false })).rejects.toThrow('while it is Running')
+  await expect(request({ backup: 'log' })).rejects.toThrow('was not taken of VM')
+  await expect(request({ name: 'shop/web', backup: 'shop/monday' }, 'bank')).rejects.toThrow(
+    'does not exist',
+  )
+
+  const disks = [{ name: 'root', volume: 'web-root' }]
+  const expectedResourceVersion = web().meta.resourceVersion
+  await cluster.run(
+    'UpdateVirtualMachine',
+    { ...vm('web', { disks }), expectedResourceVersion },
+    'shop',
+  )
+  await expect(request()).rejects.toThrow('no longer has the writable disk "log"')
+  expect([web().status.phase, snapshots()]).toEqual(['Running', []])
+})
+
+it('lists the snapshots of a backup among the operations, unless they are hidden', async () => {
+  async function subjects(hideInternal: boolean): Promise<string[]> {
+    const listed = await cluster.call('ListOperations', { hideInternal })
+    return (listed as { operations: Operation[] }).operations.map(({ subject }) => subject)
+  }
+
+  expect(await subjects(false)).toContainEqual(expect.stringContaining('snapshot/backup-base-'))
+  expect(await subjects(true)).toEqual([expect.stringMatching(/^backup\/.*monday/)])
+})
