@@ -142,6 +142,23 @@ describe('the placement of a clone', () => {
     expect(nodesOf(cluster, 'safe-d0')).toContain('n2')
   })
 
+  it('reserves its node and the space of all disks from the start', async () => {
+    await using cluster = await withTemplate({ disks: disks(3) })
+    const { state, submit } = cluster
+    const pool = [...state.nodeIndex.poolsOn('n3')][0]!
+    const compute = { vcpus: 1, memoryBytes: 100 * 2 ** 30 }
+
+    await submit('CloneVirtualMachine', { ...CLONE, nodes: ['n3'] })
+    expect(state.nodeIndex.candidate(pool)?.promisedBytes).toBe(3 * MIB)
+    await expect(
+      submit('CreateVirtualMachine', vm('rival', { compute, rules: { nodes: ['n3'] } })),
+    ).rejects.toThrow('cannot be placed')
+
+    await cluster.wait(8)
+    expect(getVm(cluster, 'copy').status).toMatchObject({ node: 'n3', phase: 'Running' })
+    expect(state.nodeIndex.candidate(pool)?.promisedBytes).toBe(3 * MIB)
+  })
+
   it.each(['VolumeMove', 'VirtualMachineClone'])(
     'is undone if the %s is cancelled',
     async (kind) => {

@@ -2,7 +2,7 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
 import { MEMORY } from './fleet/index.ts'
-import { fleetView, migrationName, vmCapacity } from './view/index.ts'
+import { fleetView, migrationName, vmCapacity, vmsReservedOn } from './view/index.ts'
 
 /**
  * The node's memory less that of the VMs without a pod, their incoming migrations and their
@@ -14,9 +14,7 @@ export function podMemoryLimitBytes(
   hasNoPod: (vm: VirtualMachine) => boolean,
 ): number | undefined {
   const node = state.nodes.get(name)
-  const vms = [...state.nodeIndex.vmsOn(name)].filter((id) =>
-    hasNoPod(state.virtualMachines.get(id)!),
-  )
+  const vms = vmsReservedOn(state, name).filter((id) => hasNoPod(state.virtualMachines.get(id)!))
   if (!node || vms.length === 0) return undefined
 
   const { facts, fleet } = fleetView(state)

@@ -2,6 +2,7 @@
  * The in-memory cluster state: records, tables, indexes and invariants. Pure: no clock, randomness
  * or I/O.
  */
+export * from './advance-reservations.ts'
 export * from './amounts.ts'
 export * from './boot-change.ts'
 export * from './cluster-state.ts'

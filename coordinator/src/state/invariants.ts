@@ -10,6 +10,7 @@ import {
   snapshotCopies,
   snapshotPhase,
 } from '@keelson/shared/model'
+import { reservedSpaceOf } from './advance-reservations.ts'
 import type { StateView } from './cluster-state.ts'
 import { NETWORK_INVARIANTS } from './network-invariants.ts'
 import { snapshotPromise } from './node-index.ts'
@@ -213,6 +214,9 @@ function promisesAreKept(state: StateView, report: Report): void {
   for (const snapshot of state.snapshots.values())
     for (const replica of snapshot.status.replicas)
       add(poolId(replica.node, replica.pool), snapshotPromise(snapshot))
+  for (const vm of state.virtualMachines.values()) {
+    for (const { node, pool, sizeBytes } of reservedSpaceOf(vm)) add(poolId(node, pool), sizeBytes)
+  }
   for (const candidate of state.nodeIndex.candidates()) {
     const id = poolId(candidate.pool.spec.node, candidate.pool.meta.name)
     const counted = sums.get(id) ?? 0

@@ -12,6 +12,7 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
+import { incomingCompute, reservedSpaceOf } from './advance-reservations.ts'
 import { incomingBytesOf, incomingSnapshotBytes } from './copy-bytes.ts'
 import { createMultimap, type Multimap } from './multimap.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
@@ -57,6 +58,8 @@ export interface NodeIndex {
    * Names of the VMs that are on the node, are migrating to it, or have it as their failover node.
    */
   vmsOn(node: string): ReadonlySet<string>
+  /** Names of the VMs whose operations have reserved compute or pool space on the node. */
+  vmsExpectedOn(node: string): ReadonlySet<string>
   /** Names of the VMs that use the volume. */
   vmsOf(volume: string): ReadonlySet<string>
   /** IDs of the node's pools. */
@@ -118,7 +121,15 @@ interface Kept {
   readonly portsOn: Multimap<number>
 }
 
-const NAMES = ['volumesOn', 'snapshotsOn', 'poolsOn', 'snapshotsOf', 'vmsOn', 'vmsOf'] as const
+const NAMES = [
+  'volumesOn',
+  'snapshotsOn',
+  'poolsOn',
+  'snapshotsOf',
+  'vmsOn',
+  'vmsExpectedOn',
+  'vmsOf',
+] as const
 
 /** An empty index. */
 export function createNodeIndex(): WritableNodeIndex {
@@ -143,7 +154,7 @@ function keptOver(below: Kept | undefined): Kept {
 
 function indexOf(kept: Kept): WritableNodeIndex {
   const { candidates, minorsOn, nodes, orphans, portsOn, snapshotByUid, volumeByUid } = kept
-  const { vmsOf, vmsOn, poolsOn, snapshotsOf, snapshotsOn, volumesOn } = kept.names
+  const { vmsExpectedOn, vmsOf, vmsOn, poolsOn, snapshotsOf, snapshotsOn, volumesOn } = kept.names
   let candidateList: readonly PoolCandidate[] | undefined
 
   function add(pool: string, item: Sums, sign: 1 | -1): void {
@@ -199,10 +210,20 @@ function indexOf(kept: Kept): WritableNodeIndex {
     }
   }
 
-  function indexVm({ meta, status }: VirtualMachine, sign: 1 | -1): void {
+  function indexVm(vm: VirtualMachine, sign: 1 | -1): void {
+    const { meta, status } = vm
     for (const node of [status.node, status.targetNode, status.standbyNode])
       if (node !== '') vmsOn.update(node, meta.name, sign)
     for (const { volume } of status.disks) vmsOf.update(volume, meta.name, sign)
+
+    const incoming = incomingCompute(vm)
+    if (incoming) vmsExpectedOn.update(incoming.node, meta.name, sign)
+
+    for (const { copyBytes, node, pool, sizeBytes } of reservedSpaceOf(vm)) {
+      const bytes = { promisedBytes: sizeBytes, unmadeBytes: sizeBytes, incomingBytes: copyBytes }
+      add(poolId(node, pool), { ...NOTHING, ...bytes }, sign)
+      vmsExpectedOn.update(node, meta.name, sign)
+    }
   }
 
   function indexPool(id: string, pool: StoragePool | undefined, before: StoragePool | undefined) {
@@ -249,6 +270,7 @@ function indexOf(kept: Kept): WritableNodeIndex {
     volumesOn: volumesOn.get,
     snapshotsOn: snapshotsOn.get,
     vmsOn: vmsOn.get,
+    vmsExpectedOn: vmsExpectedOn.get,
     vmsOf: vmsOf.get,
     poolsOn: poolsOn.get,
     snapshotsOf: snapshotsOf.get,

@@ -51,16 +51,31 @@ export interface GuestCpu {
   }[]
 }
 
-/** Where the disks of a new clone have to move before it can be placed. */
-export interface Relocation {
+/** Capacity on a node that a VM has yet to reach. */
+export interface ReservedCompute {
   readonly node: string
-  /** What it will reserve there. */
   readonly reserved: HostReservation
+}
+
+/** Space in a pool for a replica that does not exist yet. */
+export interface ReservedSpace {
+  readonly volume: string
+  readonly node: string
+  readonly pool: string
+  readonly sizeBytes: number
+  /** The physical space that its data will take. */
+  readonly copyBytes: number
+}
+
+/** Where the disks of a new clone have to move before it can be placed. */
+export interface Relocation extends ReservedCompute {
   readonly replicas: readonly {
     readonly volume: string
     readonly node: string
     readonly pool: string
   }[]
+  /** For the moves that have not started. */
+  readonly reservedSpace?: readonly ReservedSpace[]
   /** The operations of the moves so far. */
   readonly moves: readonly string[]
   /** Why a move could not start. */
@@ -94,6 +109,8 @@ export interface VmRecord extends VirtualMachine {
   /** Set while its migration is still moving local disks to the target. */
   readonly diskMoves?: {
     readonly bandwidthBytesPerSecond: number
+    /** For the disks that have not started to move. */
+    readonly reservedSpace?: readonly ReservedSpace[]
     /** The storage migration that was started last. */
     readonly operation?: string
     /** Why the next one could not start. */
@@ -105,6 +122,8 @@ export interface VmRecord extends VirtualMachine {
   readonly rollbacks?: number
   readonly bootChange?: BootChange
   readonly relocation?: Relocation
+  /** Where it starts once its backup is restored. It also holds its quota meanwhile. */
+  readonly pendingStart?: ReservedCompute & { readonly operation: string }
   readonly diskImport?: DiskImport
 }
 

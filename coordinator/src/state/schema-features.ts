@@ -114,7 +114,9 @@ export const NEW_IN_SCHEMA_23: NewFeatures = {}
 
 /** Features that need schema version 24. */
 export const NEW_IN_SCHEMA_24: NewFeatures = {
-  virtualMachine({ spec, status }) {
+  virtualMachine({ pendingStart, spec, status }) {
+    // An older coordinator would never release it.
+    if (pendingStart) return 'reservation of a restored VM'
     if (status.rollback?.backup) return 'restore of a backup in place'
     return (spec.displayName ?? spec.description) && 'VM with a display name or description'
   },

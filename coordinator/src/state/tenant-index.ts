@@ -14,7 +14,6 @@ import {
   type Router,
   type Snapshot,
   type Tenant,
-  type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
 import { type Amounts, addAmounts, amountsOf, classKey, deviceKey } from './amounts.ts'
@@ -145,14 +144,15 @@ function useOfSnapshot({ meta, status }: Snapshot): RecordUsage | undefined {
 }
 
 /** A VM's quota usage: compute counts while it should run, and until it has stopped. */
-function useOfVm(vm: VirtualMachine): RecordUsage | undefined {
+function useOfVm(vm: RecordTypes['virtualMachine']): RecordUsage | undefined {
   const { meta, spec, status } = vm
   const { tenant } = meta
   if (tenant === undefined) return undefined
   const outside = status.interfaces.filter((one) => one.outside)
   const addresses = outside.flatMap(({ ipAddresses }) => ipAddresses).length
   const direct = new Map([['virtualMachines', 1], ...outsideAddresses(addresses)])
-  if (spec.runPolicy === 'Halted' && status.node === '') return { tenant, direct, drawn: NOTHING }
+  const isOff = spec.runPolicy === 'Halted' && status.node === '' && !vm.pendingStart
+  if (isOff) return { tenant, direct, drawn: NOTHING }
   const { devices, memoryBytes, vcpus } = heldCompute(vm)
   const room = new Map([
     ['cpuMillis', vcpus * 1000],

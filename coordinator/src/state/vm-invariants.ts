@@ -84,6 +84,15 @@ function migrationsAreOperations(state: StateView, report: Report): void {
   }
 }
 
+/** Only its restore releases the reservation of a restored VM. */
+function pendingStartsHaveRestores(state: StateView, report: Report): void {
+  for (const vm of state.table('virtualMachine').values()) {
+    if (vm.pendingStart && !state.table('dataBackupRestore').has(vm.pendingStart.operation)) {
+      report('machine-reserved-where-placed', subject(vm), 'its restore has ended')
+    }
+  }
+}
+
 function vmsAreNamed(state: StateView, report: Report): void {
   for (const [id, { meta }] of state.virtualMachines.entries())
     if (meta.name !== id) report('name-is-key', `vm/${id}`, `named ${meta.name}`)
@@ -95,6 +104,7 @@ export const VM_INVARIANTS: readonly Rule[] = [
   disksReferToVolumes,
   reservationsFollowPlaces,
   migrationsAreOperations,
+  pendingStartsHaveRestores,
   vmsAreNamed,
 ]
 

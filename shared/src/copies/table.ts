@@ -45,6 +45,7 @@ export const COPY_RULES = {
     guestCpu: RENEW,
     recovery: DROP,
     relocation: RENEW,
+    pendingStart: DROP,
     diskImport: DROP,
     rollbacks: DROP,
     defaulted: RENEW,

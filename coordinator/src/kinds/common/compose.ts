@@ -1,5 +1,5 @@
 /** Combines the writes of several commands into one transaction. */
-import { createTrialState, type Draft, type StateView } from '../../state/index.ts'
+import { createTrialState, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 import type { Decision, DecisionOutcome } from './command.ts'
 
 /** The state that the draft's writes so far would leave. */
@@ -37,4 +37,11 @@ export function derivedUid(uid: string, key: string): string {
     hash = BigInt.asUintN(128, (hash ^ (hash >> 64n) ^ BigInt(char.charCodeAt(0))) * MULTIPLIER)
   const hex = hash.toString(16).padStart(32, '0')
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, '$1-$2-4$3-8$4-$5')
+}
+
+/** The state in which a VM has given up a reservation, for the step that will use it. */
+export function stateWithVm(state: StateView, vm: VmRecord): StateView {
+  const trial = createTrialState(state)
+  trial.apply([{ kind: 'virtualMachine', id: vm.meta.name, value: vm }], state.revision)
+  return trial
 }

@@ -12,8 +12,8 @@ import {
   type PlacementRules,
   parseSelector,
 } from '@keelson/shared/model'
-import { type ReadonlyTable, successorOf } from '../../state/index.ts'
-import { constrainsOthers, type FleetView, type Rule } from '../view/index.ts'
+import { incomingCompute, type ReadonlyTable, successorOf } from '../../state/index.ts'
+import { constrainsOthers, type FleetView, type Rule, spaceReservedBy } from '../view/index.ts'
 import { abbreviateNames, type Preference } from './node-rules.ts'
 
 /** A volume or VM, as affinity rules match it. */
@@ -176,7 +176,12 @@ export function findAffinitySubject(
       (fleet.volumes.get(volume)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
     const subject = { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES }
     const successor = successorOf(state, record)
-    if (successor === undefined) return { ...subject, nodes: nodesOf(name) }
+    if (successor === undefined) {
+      const expected = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
+        .filter(({ volume }) => volume === name)
+        .map(({ node }) => fleet.nodeRow(node))
+      return { ...subject, nodes: [...nodesOf(name), ...expected.filter((row) => row >= 0)] }
+    }
 
     const destination = nodesOf(successor)
     return { ...subject, nodes: [...new Set([...nodesOf(name), ...destination])], destination }
@@ -184,7 +189,7 @@ export function findAffinitySubject(
   const record = state.virtualMachines.get(name)
   if (!record) return undefined
   // One that migrates is in both places until it has arrived.
-  const nodes = [record.status.node, record.status.targetNode]
+  const nodes = [record.status.node, incomingCompute(record)?.node ?? record.status.targetNode]
     .map((node) => fleet.nodeRow(node))
     .filter((node) => node >= 0)
   return { kind, ...identityOf(record.meta), rules: record.spec.rules, nodes }

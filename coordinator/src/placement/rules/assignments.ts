@@ -6,8 +6,8 @@ import type {
   NumaReservation,
   PciDevice,
 } from '@keelson/shared/model'
-import type { VmRecord } from '../../state/index.ts'
-import { dedicatedCpus, deviceColumn, type FleetView } from '../view/index.ts'
+import { incomingCompute, type VmRecord } from '../../state/index.ts'
+import { dedicatedCpus, deviceColumn, type FleetView, vmsReservedOn } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 
 /** What is assigned on a node, from the view of one VM. */
@@ -28,11 +28,11 @@ export function assignmentsOn(
   planned: readonly PlacedAffinitySubject[],
 ): Assignments {
   const node = fleet.nodes[host]!.name
-  const reservedBy = ({ status }: VmRecord): HostReservation | undefined => {
-    if (status.node === node) return status.reserved
-    return status.targetNode === node ? status.targetReserved : undefined
+  const reservedBy = (one: VmRecord): HostReservation | undefined => {
+    const place = one.status.node === node ? one.status : incomingCompute(one)
+    return place?.node === node ? place.reserved : undefined
   }
-  const neighbours = [...state.nodeIndex.vmsOn(node)]
+  const neighbours = vmsReservedOn(state, node)
     .filter((name) => name !== vm)
     .map((name): VmRecord => state.virtualMachines.get(name)!)
   const others = planned

@@ -3,10 +3,11 @@ import {
   type IsolationLevel,
   isImageCopy,
   type PlacementRules,
+  type Replica,
   tenantAncestry,
 } from '@keelson/shared/model'
 import { ownerVolumeOf, type StateView } from '../../state/index.ts'
-import type { FleetView, Rule } from '../view/index.ts'
+import { type FleetView, type Rule, spaceReservedBy, vmsReservedOn } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 
 /** A demand that some tenant makes. */
@@ -63,7 +64,7 @@ export function vmIsolation(
     {
       name: 'tenant-isolation',
       check(node) {
-        const there = [...state.nodeIndex.vmsOn(fleet.nodes[node]!.name)].filter(
+        const there = vmsReservedOn(state, fleet.nodes[node]!.name).filter(
           (vm) => vm !== name && isStranger(state.virtualMachines.get(vm)?.meta.tenant ?? ''),
         ).length
         const coming = others.filter(
@@ -88,20 +89,26 @@ export function volumeIsolation(
       name: 'tenant-isolation',
       check(row) {
         const { meta, spec } = pools[row]!.pool
-        const strangers = [...state.nodeIndex.volumesOn(spec.node)].filter((volume) => {
-          const record = state.volumes.get(volume)
-          // A cached image is in the pool only for the volumes that are created from it there.
-          if (!record || isImageCopy(volume)) return false
+        const isHere = ({ node, pool }: Pick<Replica, 'node' | 'pool'>): boolean =>
+          node === spec.node && pool === meta.name
+        const expected = spaceReservedBy(state, state.nodeIndex.vmsExpectedOn(spec.node))
+          .filter(isHere)
+          .map(({ volume }) => volume)
 
-          const owner = ownerVolumeOf(state, record).meta
-          return (
-            owner.name !== name &&
-            record.status.replicas.some(
-              (replica) => replica.node === spec.node && replica.pool === meta.name,
-            ) &&
-            boundariesOf(state, owner.tenant ?? '', 'Volume') !== own
-          )
-        })
+        const strangers = [...state.nodeIndex.volumesOn(spec.node), ...expected].filter(
+          (volume) => {
+            const record = state.volumes.get(volume)
+            // A cached image is in the pool only for the volumes that are created from it there.
+            if (!record || isImageCopy(volume)) return false
+
+            const owner = ownerVolumeOf(state, record).meta
+            return (
+              owner.name !== name &&
+              (record.status.replicas.some(isHere) || expected.includes(volume)) &&
+              boundariesOf(state, owner.tenant ?? '', 'Volume') !== own
+            )
+          },
+        )
         return refusal(strangers.length, 'pool', 'volume')
       },
     },

@@ -3,7 +3,7 @@
  */
 import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
 import type { Change, StateView } from '../../state/index.ts'
-import { poolId } from '../../state/index.ts'
+import { incomingCompute, poolId, reservedSpaceOf } from '../../state/index.ts'
 import type { Fleet, PlacedVm } from '../fleet/index.ts'
 import { effectivePolicy } from '../policy/index.ts'
 import { constrainsOthers } from './constrains-others.ts'
@@ -21,8 +21,8 @@ export interface ViewData extends ViewStructure {
   readonly nodes: (Node | undefined)[]
   readonly nodeChanges: RowChanges
   readonly poolChanges: RowChanges
-  /** Pool rows of every snapshot. */
-  readonly snapshotPools: Map<string, readonly number[]>
+  /** By subject, the pool rows in which a snapshot or a VM's operation takes space. */
+  readonly claimedPools: Map<string, readonly number[]>
   readonly tainted: Set<number>
   readonly bound: Set<string>
 }
@@ -38,7 +38,7 @@ export function createEmptyViewData(structure: ViewStructure): ViewData {
     nodes: nodeNames.map((name) => state.nodes.get(name)),
     nodeChanges: createRowChanges(),
     poolChanges: createRowChanges(),
-    snapshotPools: new Map(),
+    claimedPools: new Map(),
     tainted: new Set(),
     bound: new Set(),
   }
@@ -61,7 +61,7 @@ export function cloneViewDataForTrial(trial: StateView, kept: ViewData): ViewDat
     links: { ...links, ofNetwork: new Map(links.ofNetwork) },
     nodeChanges: createRowChanges(),
     poolChanges: createRowChanges(),
-    snapshotPools: new Map(kept.snapshotPools),
+    claimedPools: new Map(kept.claimedPools),
     tainted: new Set(kept.tainted),
     bound: new Set(kept.bound),
   }
@@ -163,12 +163,19 @@ function takeVolume(kept: ViewData, name: string): void {
 }
 
 function takeSnapshot(kept: ViewData, name: string): void {
-  const { poolRows, snapshotPools, state } = kept
-  const before = snapshotPools.get(name) ?? []
-  const replicas = state.snapshots.get(name)?.status.replicas ?? []
-  const rows = replicas.flatMap(({ node, pool }) => poolRows.get(poolId(node, pool)) ?? [])
-  if (rows.length > 0) snapshotPools.set(name, rows)
-  else snapshotPools.delete(name)
+  takeClaims(kept, `snapshot/${name}`, kept.state.snapshots.get(name)?.status.replicas ?? [])
+}
+
+function takeClaims(
+  kept: ViewData,
+  subject: string,
+  places: readonly { readonly node: string; readonly pool: string }[],
+): void {
+  const { claimedPools, poolRows } = kept
+  const before = claimedPools.get(subject) ?? []
+  const rows = places.flatMap(({ node, pool }) => poolRows.get(poolId(node, pool)) ?? [])
+  if (rows.length > 0) claimedPools.set(subject, rows)
+  else claimedPools.delete(subject)
   for (const row of [...before, ...rows]) takePool(kept, row)
 }
 
@@ -190,6 +197,7 @@ function takeVm(kept: ViewData, name: string): void {
   else if (bound.size > 0) bound.delete(`vm/${name}`)
   put(fleet, name, vm && placedVm(kept, vm))
   put(fleet, migrationName(name), vm && placedMigration(kept, vm))
+  takeClaims(kept, `vm/${name}`, vm ? reservedSpaceOf(vm) : [])
 }
 
 function put(fleet: Fleet, name: string, placed: PlacedVm | undefined): void {
@@ -212,12 +220,13 @@ function placedVm(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   }
 }
 
-/** The reservation on a migration's target node. It has no volumes and never moves on its own. */
+/** The reservation on the node that waits for the VM. It has no volumes and never moves. */
 function placedMigration(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   const { meta, status } = vm
-  const node = kept.fleet.nodeRow(status.targetNode)
+  const incoming = incomingCompute(vm)
+  const node = kept.fleet.nodeRow(incoming?.node ?? status.targetNode)
   if (node < 0) return undefined
-  const amounts = amountsTaken(kept, vm, status.targetReserved ?? status.reserved)
+  const amounts = amountsTaken(kept, vm, incoming?.reserved ?? status.reserved)
   const name = migrationName(meta.name)
   return { name, node, standby: -1, amounts, volumes: [], pinned: true }
 }

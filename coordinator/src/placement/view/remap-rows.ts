@@ -42,7 +42,9 @@ export function remapViewData(before: ViewData, changes: readonly Change[]): Vie
   for (const node of changed) {
     for (const id of nodeIndex.volumesOn(node)) applyRecordChange(kept, { kind: 'volume', id })
     for (const id of nodeIndex.snapshotsOn(node)) applyRecordChange(kept, { kind: 'snapshot', id })
-    for (const id of nodeIndex.vmsOn(node)) applyRecordChange(kept, { kind: 'virtualMachine', id })
+    for (const id of [...nodeIndex.vmsOn(node), ...nodeIndex.vmsExpectedOn(node)]) {
+      applyRecordChange(kept, { kind: 'virtualMachine', id })
+    }
   }
   for (const change of changes) if (!isOfNode(change)) applyRecordChange(kept, change)
   if (changes.some(({ kind }) => kind === 'policy'))
@@ -57,12 +59,12 @@ function columnsOf({ fleet, links }: ViewStructure) {
 }
 
 /** Leaves out what stands on rows that are gone. */
-function carry(before: ViewData, { bound, fleet, poolRows, snapshotPools }: ViewData): void {
+function carry(before: ViewData, { bound, fleet, poolRows, claimedPools }: ViewData): void {
   const nodeTo = before.nodeNames.map((name) => fleet.nodeRow(name))
   const poolTo = Array.from(before.poolRows.keys(), (id) => poolRows.get(id) ?? -1)
   const rowsOf = (rows: readonly number[]) =>
     rows.map((row) => poolTo[row]!).filter((row) => row >= 0)
   for (const name of before.bound) bound.add(name)
-  for (const [name, rows] of before.snapshotPools) snapshotPools.set(name, rowsOf(rows))
+  for (const [name, rows] of before.claimedPools) claimedPools.set(name, rowsOf(rows))
   fleet.adopt(before.fleet, { nodes: nodeTo, pools: poolTo })
 }

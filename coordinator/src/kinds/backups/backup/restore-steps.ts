@@ -14,7 +14,6 @@ import {
   type Wait,
 } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
-import { enforceQuotas } from '../../cluster/tenant/quota.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -27,7 +26,6 @@ import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { markDeleting } from '../../storage/volume/volume.ts'
 import { decideDeleteVirtualMachine } from '../../vms/vm/delete.ts'
 import { withVmAtRest } from '../../vms/vm/interruption.ts'
-import { decideUpdateVirtualMachine } from '../../vms/vm/update.ts'
 import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   endJobs,
@@ -44,6 +42,7 @@ import type { BackupRecord, RestoredVolume, RestoreRecord } from '../backup-job/
 import { recordDamage } from './damage.ts'
 import { putBackup, targetClaim } from './lookup.ts'
 import { isPruning } from './prune.ts'
+import { releaseStart, startRestoredVm } from './restore-start.ts'
 
 /** The state machine of a restore. `decideCleanUpRestore` undoes one that did not succeed. */
 export const backupRestore: OperationType<RestoreRecord, 'Running'> = {
@@ -235,7 +234,7 @@ function finishWhenWritten(draft: Draft, restore: RestoreRecord): StepResult<Res
   // One good disk says nothing about the others.
   if (restore.volumes.length === backup.status.disks.length)
     putBackup(draft, backup, { restoredAt: draft.stamp.now, damaged: false, message: '' })
-  const refusal = startVm(draft, restore)
+  const refusal = startRestoredVm(draft, restore)
   const stopped = refusal ? `, but the VM cannot start: ${refusal}` : ''
   return [restore, `restored backup "${restore.backup}"${stopped}`]
 }
@@ -245,30 +244,15 @@ function release(draft: Draft, restore: RestoreRecord): void {
     const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
     putVolume(draft, withStatus(volume, { conditions }))
   }
+  releaseStart(draft, restore)
   endJobs(draft, restore.operation)
   draft.remove('dataBackupRestore', restore.operation)
-}
-
-function startVm(draft: Draft, { vm }: RestoreRecord): string | undefined {
-  if (!vm || vm.runPolicy === 'Halted') return undefined
-  return refusalOf(draft, (state) => {
-    const decision = decideUpdateVirtualMachine(state, {
-      type: 'UpdateVirtualMachine',
-      stamp: draft.stamp,
-      name: vm.name,
-      runPolicy: vm.runPolicy,
-      setLabels: {},
-      removeLabels: [],
-      expectedResourceVersion: 0,
-    })
-    enforceQuotas(state, decision.writes)
-    return decision
-  })
 }
 
 function undo(draft: Draft, restore: RestoreRecord): void {
   const { stamp } = draft
   endJobs(draft, restore.operation)
+  releaseStart(draft, restore)
   if (!detachAll(draft, restore)) return
   if (restore.overwrites) {
     // An offline node gives the volume up when it returns.

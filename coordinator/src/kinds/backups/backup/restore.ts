@@ -24,6 +24,7 @@ import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
 import { findReadyBackup } from './lookup.ts'
 import { type RestoreContext, type SavedVm, withoutNetworking } from './networks/index.ts'
 import { restoredVolumeSpec, restoreMode } from './restore-specs.ts'
+import { reserveStart } from './restore-start.ts'
 import { createRestoredVm } from './restore-vm.ts'
 import { sourceOf } from './source.ts'
 
@@ -46,6 +47,9 @@ export function decideRestoreBackup(
   const message = `restoring backup "${backup.meta.name}"`
   const operation = startOperation(draft, 'BackupRestore', subject, message)
   const runPolicy = saved && command.start ? saved.spec.runPolicy : 'Halted'
+  const obstacle = runPolicy !== 'Halted' && reserveStart(draft, name, operation)
+  if (obstacle) context.notes.add(`the VM will stay stopped unless this changes: ${obstacle}`)
+
   draft.put('dataBackupRestore', operation, {
     operation,
     backup: backup.meta.name,

@@ -282,8 +282,8 @@ function tryMove(
 function endsOf(draft: Draft, move: Move): readonly Write[] {
   const name = moveSubjectName(move)
   if (move.kind !== 'Replica') {
-    const value = asMigrated(draft.get('virtualMachine', name)!)
-    return [{ kind: 'virtualMachine', id: name, value }]
+    const { diskMoves: _, ...vm } = draft.get('virtualMachine', name)!
+    return [{ kind: 'virtualMachine', id: name, value: asMigrated(vm) }]
   }
   const volume = draft.get('volume', name)
   if (!volume) return []

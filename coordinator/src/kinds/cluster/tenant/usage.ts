@@ -17,6 +17,7 @@ import {
   type StateView,
   splitKey,
   totalOwnUsage,
+  type VmRecord,
   type Write,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
@@ -82,6 +83,9 @@ function billedTenant(state: StateView, write: Write): string | undefined {
     const used = state.table(kind).get(id)?.status.kubernetesGrant?.used
     return sameData(used, value?.status.kubernetesGrant?.used) ? undefined : id
   }
+  if (kind === 'virtualMachine' && value && state.table(kind).get(id)?.pendingStart) {
+    return value.meta.tenant
+  }
   const before = quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write)
   const after = quotaUsedByRecord(write)
   const billed = (use: RecordUsage | undefined) =>
@@ -90,14 +94,19 @@ function billedTenant(state: StateView, write: Write): string | undefined {
 }
 
 const changingClass = createSelection((volume: Volume) => incomingClassOf(volume) !== undefined)
+const awaitingStart = createSelection(({ pendingStart }: VmRecord) => pendingStart !== undefined)
 
-/** A storage migration reserves the quota of its target class, which is billed after the switch. */
+/** The quota that a storage migration or restore reserves is not billed until it is used. */
 function billedUsage(state: StateView, tenant: string): Map<string, number> {
   const used = totalOwnUsage(state.tenancy.standing(tenant))
 
   for (const volume of changingClass(state.volumes)) {
     if (volume.meta.tenant !== tenant) continue
     addAmounts(used, new Map([[classKey(incomingClassOf(volume)!), volume.spec.sizeBytes]]), -1)
+  }
+  for (const value of awaitingStart(state.table('virtualMachine'))) {
+    if (value.meta.tenant !== tenant) continue
+    addAmounts(used, quotaUsedByRecord({ kind: 'virtualMachine', value })!.drawn, -1)
   }
   return new Map([...used].filter(([key]) => isBilled(key)))
 }

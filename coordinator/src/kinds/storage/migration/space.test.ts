@@ -161,6 +161,28 @@ describe('an agent without sparse copies', () => {
   })
 })
 
+describe('a migration with two local disks', () => {
+  const VM = ['vm create both --volumes x,y']
+  const MOVE = { name: 'both', toNode: 'b', withLocalDisks: true }
+
+  it('is refused if only one of them fits', async () => {
+    const cluster = await prepare('b/p', 20, VM)
+    expect(() => cluster.run('MoveVirtualMachine', 'both', MOVE)).toThrow('the copy needs 10 GiB')
+  })
+
+  it('reserves the space of both at every step, and never twice', async () => {
+    const cluster = await prepare('b/p', 25, VM)
+    const { nodeIndex, virtualMachines } = cluster.state
+
+    cluster.run('MoveVirtualMachine', 'both', MOVE)
+    expect(nodeIndex.candidate('b/p')?.incomingBytes).toBe(20 * GIB)
+
+    for (const _ of cluster.steps())
+      expect(nodeIndex.candidate('b/p')?.promisedBytes).toBe(60 * GIB)
+    expect(virtualMachines.get('both')?.status.node).toBe('b')
+  })
+})
+
 describe('a new volume with data', () => {
   it('needs no space for a copy-on-write clone, and twice its data for a full one', async () => {
     const cluster = await prepare('a/p', 24, [])

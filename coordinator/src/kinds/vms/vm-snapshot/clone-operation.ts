@@ -22,7 +22,15 @@ import {
   type Wait,
   waitsOfChild,
 } from '../../../operations/index.ts'
-import type { Draft, Relocation, StateView, VmRecord } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  type Relocation,
+  reservedSpaceOf,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
+import { includeDecision, stateWithVm } from '../../common/compose.ts'
 import { moveReplica } from '../../storage/replica/move-start.ts'
 import type { MoveRequest } from '../../storage/replica/move-target.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
@@ -118,10 +126,17 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
     vmClone.put(draft, { ...vm, relocation: { ...relocation, ...change } })
   const refusals: KeelsonError[] = []
   for (const move of possibleMoves(vm, volume)) {
+    const reservedSpace = reservedSpaceOf(vm).filter(
+      (one) => one.volume !== move.volume || one.node !== move.toNode,
+    )
+    const released: VmRecord = { ...vm, relocation: { ...relocation, reservedSpace } }
+
     try {
-      const { operation } = moveReplica(draft, { ...move, stamp })
+      const attempt = createDraft(stateWithVm(state, released), stamp)
+      const { operation } = moveReplica(attempt, { ...move, stamp })
+      includeDecision(draft, () => attempt.decision({ name: move.volume }))
       recordProgress(draft, meta.name, { message: `moving the disks to ${relocation.node}` })
-      return update({ moves: [...relocation.moves, operation] })
+      return update({ reservedSpace, moves: [...relocation.moves, operation] })
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
       refusals.push(error)

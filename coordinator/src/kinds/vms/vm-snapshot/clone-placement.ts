@@ -10,13 +10,14 @@ import {
 } from '@keelson/shared/model'
 import { brokenVolumeRules } from '../../../placement/index.ts'
 import {
-  createTrialState,
   type Draft,
+  dataBytesOf,
   type Relocation,
+  type ReservedSpace,
   type StateView,
   storedSchemaVersions,
-  type Write,
 } from '../../../state/index.ts'
+import { stateAfter } from '../../common/compose.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { protectionOf } from '../../copies/index.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
@@ -43,9 +44,7 @@ export function planRelocation(
   const request = { name, labels, tenant, stamp }
   const volumes = ownedVolumes.map((id) => draft.get('volume', id)!)
   const isCompliant = (volume: Volume): boolean => brokenVolumeRules(state, volume).length === 0
-  const expected = expectedClones(state)
-  const withVolumes = withWrites(state, [...expected, ...draft.decision({}).writes])
-  const inPlace = placeNewVm(withVolumes, request, spec)
+  const inPlace = placeNewVm(stateAfter(draft), request, spec)
   const fitsInPlace = inPlace.node !== ''
   // A replicated volume ties its VM to no single node, so a second copy would gain little.
   const canStay = (volume: Volume): boolean =>
@@ -53,11 +52,7 @@ export function planRelocation(
     isCompliant(volume) &&
     (nodes.length === 0 || nodes.some((node) => isOn(volume, node)))
   if (fitsInPlace && volumes.every(canStay)) return undefined
-  const placement = placeNewVm(
-    withWrites(state, expected),
-    request,
-    withNewVolumes(state, spec, volumes),
-  )
+  const placement = placeNewVm(state, request, withNewVolumes(state, spec, volumes))
   const { node, reserved, standbyNode } = placement
   if (!reserved) {
     const needsNode = !fitsInPlace && (needsPlacement(spec) || nodes.length > 0)
@@ -70,7 +65,8 @@ export function planRelocation(
       ? []
       : placement.volumes[index]!.map((place) => ({ volume: volume.meta.name, ...place })),
   )
-  const relocation: Relocation = { node, reserved, replicas, moves: [] }
+  const reservedSpace = replicas.flatMap((place) => spaceFor(draft, place))
+  const relocation: Relocation = { node, reserved, replicas, reservedSpace, moves: [] }
   if (!inPlace.reserved || !volumes.every(isCompliant)) return relocation
   const fallback: Relocation = {
     node: inPlace.node,
@@ -90,21 +86,14 @@ export function isOn(volume: Volume, node: string): boolean {
   return dataReplicas(volume).some((replica) => replica.node === node)
 }
 
-/** Other clones that wait for their disks, as if they were placed already. */
-function expectedClones(state: StateView): Write[] {
-  return [...state.table('virtualMachine').values()].flatMap((vm): Write[] => {
-    if (!vm.relocation || !needsPlacement(vm.spec)) return []
-    const { node, reserved } = vm.relocation
-    const value = { ...vm, status: { ...vm.status, node, reserved } }
-    return state.nodes.has(node) ? [{ kind: 'virtualMachine', id: vm.meta.name, value }] : []
-  })
-}
+/** What a planned replica needs, unless it is there already. */
+function spaceFor(draft: Draft, place: Relocation['replicas'][number]): readonly ReservedSpace[] {
+  const volume = draft.get('volume', place.volume)!
+  if (isOn(volume, place.node)) return []
 
-function withWrites(state: StateView, writes: readonly Write[]): StateView {
-  if (writes.length === 0) return state
-  const trial = createTrialState(state)
-  trial.apply(writes, state.revision + 1)
-  return trial
+  const { sizeBytes, sourceSnapshot } = volume.spec
+  const source = draft.get('volume', draft.get('snapshot', sourceSnapshot)?.spec.volume ?? '')
+  return [{ ...place, sizeBytes, copyBytes: Math.min(sizeBytes, source ? dataBytesOf(source) : 0) }]
 }
 
 /** The spec as if the volumes had yet to be placed. */

@@ -9,15 +9,17 @@ import type { Operation, VirtualMachine, Volume } from '@keelson/shared/model'
 import { DISK_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import { findConflict, recordProgress } from '../../../operations/index.ts'
 import {
-  createTrialState,
   type Draft,
   needsLocalReplica,
+  type ReservedSpace,
   replicationProfileOf,
+  reservedSpaceOf,
   type Stamp,
   type StateView,
   type VmRecord,
   type Write,
 } from '../../../state/index.ts'
+import { stateWithVm } from '../../common/compose.ts'
 import { describeLeftSnapshots } from '../../storage/migration/snapshots.ts'
 import { beginMigration, type MigrationPlan, planMigration } from '../../storage/migration/start.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
@@ -71,7 +73,10 @@ function planDiskMove(
 }
 
 /** A volume's record after its move, with a warning if the copy is not thin. */
-export type DiskMove = Write & { readonly warning: string | undefined }
+export type DiskMove = Write & {
+  readonly warning: string | undefined
+  readonly reservedSpace: readonly ReservedSpace[]
+}
 
 /** The local volumes as they would be on the node. Raises the refusal of any of them. */
 export function planDiskMoves(
@@ -80,12 +85,24 @@ export function planDiskMoves(
   vm: VirtualMachine,
   toNode: string,
 ): readonly DiskMove[] {
-  const trial = createTrialState(state)
+  const reserved: ReservedSpace[] = []
+
   return localVolumesOf(state, vm).map((volume) => {
+    const diskMoves = { bandwidthBytesPerSecond: 0, reservedSpace: [...reserved] }
+    const trial = stateWithVm(state, { ...vm, diskMoves })
     const { migrated, space } = planDiskMove(trial, stamp, volume, toNode)
     const write: Write = { kind: 'volume', id: volume.meta.name, value: migrated }
-    trial.apply([write], state.revision)
-    return { ...write, warning: space.warning }
+
+    const needs = {
+      volume: write.id,
+      sizeBytes: volume.spec.sizeBytes,
+      copyBytes: space.neededBytes,
+    }
+    const reservedSpace = dataReplicas(migrated).map(({ node, pool }) => ({ ...needs, node, pool }))
+
+    // The next disk must fit beside this one.
+    reserved.push(...reservedSpace)
+    return { ...write, warning: space.warning, reservedSpace }
   })
 }
 
@@ -122,9 +139,14 @@ export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation
       message: `${subject}: ${message}, ${progressPercent} %`,
     })
   if (!volume) return
-  let diskMoves = vm.diskMoves!
+
+  // The storage migration takes over this disk's reservation.
+  const reservedSpace = reservedSpaceOf(vm).filter((one) => one.volume !== volume.meta.name)
+  let diskMoves = { ...vm.diskMoves!, reservedSpace }
+  const released = stateWithVm(state, { ...vm, diskMoves })
+
   try {
-    const plan = planDiskMove(state, stamp, volume, vm.status.targetNode)
+    const plan = planDiskMove(released, stamp, volume, vm.status.targetNode)
     diskMoves = { ...diskMoves, operation: beginMigration(draft, volume, plan, diskMoves) }
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error

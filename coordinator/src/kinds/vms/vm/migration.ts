@@ -209,7 +209,8 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
         `has snapshots that cannot move with its disks (${notes.join('; ')})`,
         `fix: keelson vm move ${asked.name} --with-local-disks --leave-snapshots`,
       )
-    const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond } }
+    const reservedSpace = moves.flatMap((move) => move.reservedSpace)
+    const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond, reservedSpace } }
     const warnings = moves.flatMap(({ warning }) => warning ?? [])
     return { ...startMigration(draft, withDisks, placement), notes: [...notes, ...warnings] }
   }

@@ -222,7 +222,12 @@ function placementFor(
   explain: boolean,
 ): VmPlacement | undefined {
   // A clone is placed when its disks have arrived.
-  if (vm.relocation) return undefined
+  if (vm.relocation) {
+    if (needsPlacement(vm.spec) && !needsPlacement(before.spec)) {
+      requireRoomOn(state, vm, vm.relocation.node)
+    }
+    return undefined
+  }
   const { lastNode = '', node } = before.status
   if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined) return undefined
   if (node !== '') {
@@ -236,6 +241,13 @@ function placementFor(
     if (back.node !== '') return back
   }
   return placeExistingVm(state, vm, {}, explain)
+}
+
+/** Starting an unfinished clone reserves its node, which others may have filled meanwhile. */
+function requireRoomOn(state: StateView, vm: VmRecord, node: string): void {
+  const withoutDisks = { ...vm, status: { ...vm.status, disks: [] } }
+  const placement = placeExistingVm(state, withoutDisks, { nodes: [node] }, false)
+  if (placement.node === '') throw notPlaceable(placement.report)
 }
 
 function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {

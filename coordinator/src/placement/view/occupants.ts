@@ -1,0 +1,21 @@
+/** Lists what takes capacity on a node, including the reservations of running operations. */
+import {
+  incomingCompute,
+  type ReservedSpace,
+  reservedSpaceOf,
+  type StateView,
+} from '../../state/index.ts'
+
+/** The VMs that have compute reserved on the node, for whatever purpose. */
+export function vmsReservedOn({ nodeIndex, virtualMachines }: StateView, node: string): string[] {
+  const present = nodeIndex.vmsOn(node)
+  const expected = [...nodeIndex.vmsExpectedOn(node)].filter(
+    (name) => !present.has(name) && incomingCompute(virtualMachines.get(name)!)?.node === node,
+  )
+  return [...present, ...expected]
+}
+
+/** The pool space that the operations of these VMs have reserved. */
+export function spaceReservedBy(state: StateView, vms: Iterable<string>): readonly ReservedSpace[] {
+  return [...vms].flatMap((name) => reservedSpaceOf(state.virtualMachines.get(name)!))
+}
