@@ -97,13 +97,27 @@ it.each([3, 4])('runs the VM of a lost pool again, with %i nodes', (nodes) =>
   runScenario({ nodes }, async (scenario) => {
     const node = await scenario.createVm('web', 3)
     await reinstallWithoutDisk(scenario, node)
-    await scenario.wait(30_000)
-    expect(scenario.state().volumes.get('web-root')!.status.conditions).toContainEqual(
-      expect.objectContaining({ message: expect.stringContaining(`${node}/local --lost`) }),
-    )
+    await scenario.until(() => scenario.state().virtualMachines.get('web')!.status.node !== node)
+    await scenario.until(() => scenario.isWriting('web'))
+    await scenario.until(() => nodesIn(scenario, 'Ready', 'web-root').length === nodes - 1)
 
     await deleteAsLost(scenario, node)
     await scenario.until(() => scenario.isWriting('web'))
     await scenario.until(() => nodesIn(scenario, 'Ready', 'web-root').length === nodes - 1)
   }),
 )
+
+it('rebuilds the replica of a VM that keeps running on a failed pool', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { host, run, state, until } = scenario
+    const node = await scenario.createVm('web', 3)
+    const { startedAt } = state().virtualMachines.get('web')!.status
+
+    host(node).disk.pools.clear()
+    await until(() => nodesIn(scenario, 'Ready', 'web-root').filter((one) => one !== node)[2])
+    expect(state().virtualMachines.get('web')!.status).toMatchObject({ node, startedAt })
+
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    await untilRebuilt(scenario, 'web-root')
+    await until(() => scenario.isWriting('web'))
+  }))

@@ -167,7 +167,7 @@ describe('a migration with two local disks', () => {
 
   it('is refused if only one of them fits', async () => {
     const cluster = await prepare('b/p', 20, VM)
-    expect(() => cluster.run('MoveVirtualMachine', 'both', MOVE)).toThrow('the copy needs 10 GiB')
+    expect(() => cluster.run('MoveVirtualMachine', 'both', MOVE)).toThrow('cannot be placed')
   })
 
   it('reserves the space of both at every step, and never twice', async () => {
