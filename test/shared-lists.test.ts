@@ -1,5 +1,5 @@
 /**
- * A tenant-owned kind is registered in at most six shared lists. Such a list names the three kinds
+ * A tenant-owned kind is registered in at most five shared lists. Such a list names the three kinds
  * that have nothing special about them: routers, load balancers and security groups.
  */
 import { readFileSync } from 'node:fs'
@@ -12,7 +12,7 @@ const KINDS = [/router/i, /load[-_]?balancer/i, /security[-_]?group/i]
 /** The logic of networking itself, which a kind of another area does not touch. */
 const NETWORKING = /\/networks?\/|\/limits\/desired-state\.ts$/
 
-it('has at most six shared lists of kinds, and CONTRIBUTING.md names them', () => {
+it('has at most five shared lists of kinds, and CONTRIBUTING.md names them', () => {
   const lists = readSources(ROOT)
     .filter(({ kind, path }) => kind === 'product' && /\/src\/.*\.tsx?$/.test(path))
     .filter(({ path, text }) => !NETWORKING.test(path) && KINDS.every((name) => name.test(text)))
@@ -20,5 +20,5 @@ it('has at most six shared lists of kinds, and CONTRIBUTING.md names them', () =
   const guide = readFileSync(`${ROOT}/CONTRIBUTING.md`, 'utf8')
   expect(lists).toContain('coordinator/src/kinds/registry.ts')
   expect(lists.filter((path) => !guide.includes(path))).toEqual([])
-  expect(lists.length).toBeLessThanOrEqual(6)
+  expect(lists.length).toBeLessThanOrEqual(5)
 })

@@ -1,8 +1,7 @@
 /** Whatever is not as requested becomes a finding, for every kind in the registry. */
 import type { Finding, ObjectMeta } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { CHECKS } from '../../coordinator/src/kinds/convergence/checks.ts'
-import { KINDS } from '../../coordinator/src/kinds/index.ts'
+import { type AnyResource, KINDS } from '../../coordinator/src/kinds/index.ts'
 import { createTrialState, type Write } from '../../coordinator/src/state/index.ts'
 import { findingsOf } from '../../coordinator/src/telemetry/findings/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
@@ -37,8 +36,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 }
 
 const RESOURCES = KINDS.flatMap(({ resource }) => resource ?? [])
-const isChecked = ({ message }: { message: keyof typeof CHECKS }): boolean =>
-  !('unchecked' in CHECKS[message])
+const isChecked = ({ convergence }: AnyResource): boolean => !('unchecked' in convergence)
 
 let cluster: TestCluster
 beforeAll(async () => {

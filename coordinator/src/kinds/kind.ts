@@ -7,6 +7,7 @@ import type { MessageOf, ResourceName } from '@keelson/shared/contract'
 import { type HardwareReadings, type ObjectMeta, RESOURCE_NOUNS } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
 import type { Command, CommandOf, Decision } from './common/command.ts'
+import type { ConvergenceCheck, Unchecked } from './common/convergence.ts'
 import type { OnNodes } from './common/on-nodes.ts'
 import type { Tenancy } from './common/tenancy.ts'
 
@@ -76,6 +77,8 @@ export interface Resource<R extends ResourceName, K extends RecordKind> {
   readonly codec: Pick<Codec<MessageOf<R>, RecordTypes[K]>, 'fields' | 'write'>
   /** What users call one: `volume "data" does not exist`. */
   readonly noun: string
+  /** Says why one is not as requested. If that lasts, it becomes a finding. */
+  readonly convergence: ConvergenceCheck<RecordTypes[K]> | Unchecked
   /** Id of the record that users mean, if ids are not names. Raises NOT_FOUND. */
   find?(state: StateView, name: string, node: string): string
   /** With the sums and the presence that are derived, never stored. */

@@ -1,15 +1,14 @@
 /** Runs every kind's check, and adds the rules that hold for all kinds. */
 import type { ObjectMeta } from '@keelson/shared/model'
 import { createEntrySelection, type StateView } from '../../state/index.ts'
-import type { AnyResource } from '../kind.ts'
-import { KINDS } from '../registry.ts'
-import { CHECKS } from './checks.ts'
 import {
   type ConvergenceCheck,
   type Divergence,
   type Problem,
   TRANSFER_DELAY_MS,
-} from './divergence.ts'
+} from '../common/convergence.ts'
+import type { AnyResource } from '../kind.ts'
+import { KINDS } from '../registry.ts'
 
 /** A resource that is not as requested, perhaps only for a moment. */
 export interface DivergedResource {
@@ -25,11 +24,9 @@ interface Stored {
 
 type Survey = (state: StateView) => readonly DivergedResource[]
 
-const SURVEYS: readonly Survey[] = Object.entries(CHECKS).flatMap(([message, check]) => {
-  if ('unchecked' in check) return []
-
-  const { resource } = KINDS.find((kind) => kind.resource?.message === message)!
-  return createSurvey(resource!, check as ConvergenceCheck<Stored>)
+const SURVEYS: readonly Survey[] = KINDS.flatMap(({ resource }) => {
+  if (!resource || 'unchecked' in resource.convergence) return []
+  return createSurvey(resource, resource.convergence)
 })
 
 /** The controller, the notifier, each scrape and each open console ask about the same state. */

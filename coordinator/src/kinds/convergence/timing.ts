@@ -1,5 +1,5 @@
 /** Decides which divergences have lasted long enough to be findings. */
-import type { Divergence } from './divergence.ts'
+import type { Divergence } from '../common/convergence.ts'
 import type { DivergedResource } from './survey.ts'
 
 /** When each present divergence was first seen. */

@@ -4,6 +4,7 @@ import { backupTargetCodec, backupTargetSpecCodec } from '@keelson/shared/codec'
 import type { BackupTargetSpec } from '@keelson/shared/model'
 import { refuseField } from '../../common/rules.ts'
 import { defineResource } from '../../kind.ts'
+import { backupTargetCheck } from './convergence.ts'
 
 const DEFAULT_JOBS = 2
 const MAX_JOBS = 16
@@ -14,6 +15,7 @@ export const backupTargets = defineResource({
   message: 'BackupTarget',
   kind: 'dataBackupTarget',
   codec: backupTargetCodec,
+  convergence: backupTargetCheck,
   present(target, { isTenant }) {
     if (!isTenant) return target
     const spec = { ...target.spec, location: '', region: '' }

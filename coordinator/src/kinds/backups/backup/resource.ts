@@ -2,12 +2,14 @@
 import { backupCodec } from '@keelson/shared/codec'
 import type { Tenancy } from '../../common/tenancy.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
+import { backupCheck } from './convergence.ts'
 
 /** Backups in the API. */
 export const backups = defineResource({
   message: 'Backup',
   kind: 'dataBackup',
   codec: backupCodec,
+  convergence: backupCheck,
   selects: selectByTenant,
 })
 

@@ -1,3 +1,4 @@
+/** Reserves a node and quota for a restored VM while its disks are written, and starts it. */
 import { type Draft, storedSchemaVersions, type VmRecord } from '../../../state/index.ts'
 import { enforceQuotas } from '../../cluster/tenant/quota.ts'
 import { includeDecision, stateAfter } from '../../common/compose.ts'

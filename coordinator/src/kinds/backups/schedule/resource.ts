@@ -4,6 +4,7 @@ import type { ScheduleFailure, ScheduleRun, ScheduleStatus } from '@keelson/shar
 import type { StateView } from '../../../state/index.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { admitScheduleSpec } from './admit.ts'
+import { scheduleCheck } from './convergence.ts'
 import type { ScheduleRecord } from './records.ts'
 import { countExpired } from './recovery-points.ts'
 import { MAX_LISTED_FAILURES } from './run.ts'
@@ -14,6 +15,7 @@ export const schedules = defineResource({
   message: 'Schedule',
   kind: 'schedule',
   codec: scheduleCodec,
+  convergence: scheduleCheck,
   selects: selectByTenant,
   derived: [
     'status.sourceCount',

@@ -2,12 +2,14 @@
 import { nodeCodec } from '@keelson/shared/codec'
 import { currentOffConfirmation } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
+import { nodeCheck } from './convergence.ts'
 
 /** Nodes in the API, each with its generations, last heartbeat and the size of its pools. */
 export const nodes = defineResource({
   message: 'Node',
   kind: 'node',
   codec: nodeCodec,
+  convergence: nodeCheck,
   derived: [
     'status.confirmedOff',
     'status.desiredGeneration',

@@ -4,6 +4,7 @@ import type { NotificationTargetSpec } from '@keelson/shared/model'
 import type { CreateFields, ReplaceSpecFields } from '../../common/command.ts'
 import { defineKind, defineResource } from '../../kind.ts'
 import { admitNotificationSpec } from './admit.ts'
+import { notificationTargetCheck } from './convergence.ts'
 import { decideQueueNotification, decideReportDelivery } from './queue.ts'
 import type {
   ClusterChanges,
@@ -48,6 +49,7 @@ export const notificationTargets = defineResource({
   message: 'NotificationTarget',
   kind: 'notificationTarget',
   codec: notificationTargetCodec,
+  convergence: notificationTargetCheck,
   written: {
     codec: notificationTargetSpecCodec,
     admit: admitNotificationSpec,

@@ -9,6 +9,7 @@ export const operations = defineResource({
   message: 'Operation',
   kind: 'operation',
   codec: operationCodec,
+  convergence: { unchecked: 'the operation runner times each wait, and marks it as stalled' },
   selects: ({ subject = '' }) =>
     subject === '' ? undefined : (operation) => isAbout(operation, subject),
   // A leader before 0.4.0 leaves the wait in place when it ends an operation.

@@ -9,6 +9,7 @@ export const tenants = defineResource({
   message: 'Tenant',
   kind: 'tenant',
   codec: tenantCodec,
+  convergence: { unchecked: 'only its deletion takes time, and that is an operation' },
   derived: ['status'],
   present: (tenant, { state }) => withUsageTotals(tenant, state),
   selects({ ancestor = '' }) {

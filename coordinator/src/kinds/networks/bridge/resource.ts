@@ -4,12 +4,14 @@ import { findNode } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
 import { admitBridgeSpec } from './admit.ts'
 import { findBridge } from './bridge.ts'
+import { bridgeCheck } from './convergence.ts'
 
 /** Bridges in the API. */
 export const bridges = defineResource({
   message: 'Bridge',
   kind: 'ovsBridge',
   codec: bridgeCodec,
+  convergence: bridgeCheck,
   find: findBridge,
   selects({ node = '' }, state) {
     if (node !== '') findNode(state, node)

@@ -5,6 +5,7 @@ import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { backendVms } from '../network/load-balancers.ts'
 import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
+import { loadBalancerCheck } from './convergence.ts'
 
 const LAST_PORT = 65_535
 
@@ -13,6 +14,7 @@ export const loadBalancers = defineResource({
   message: 'LoadBalancer',
   kind: 'loadBalancer',
   codec: loadBalancerCodec,
+  convergence: loadBalancerCheck,
   selects: selectByTenant,
   derived: ['status.machines'],
   present: (balancer, { state }) => ({

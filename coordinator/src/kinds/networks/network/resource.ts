@@ -1,6 +1,7 @@
 /** Defines the API resource for networks. */
 import { networkCodec } from '@keelson/shared/codec'
 import { defineResource, selectByTenant } from '../../kind.ts'
+import { networkCheck } from './convergence.ts'
 import { presentNetwork } from './present.ts'
 
 /** Networks in the API, each with its nodes and how much of it is used. */
@@ -8,6 +9,7 @@ export const networks = defineResource({
   message: 'Network',
   kind: 'network',
   codec: networkCodec,
+  convergence: networkCheck,
   selects: selectByTenant,
   derived: ['status'],
   present: (network, { state }) => presentNetwork(state, network),

@@ -9,6 +9,7 @@ import type { RouterRecord } from '../network/records.ts'
 import { nodesNeeding } from '../network/routing.ts'
 import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 import { gatewayFailure } from '../network/uplink.ts'
+import { routerCheck } from './convergence.ts'
 
 const MOST_NETWORKS = MAX_ITEMS.RouterSpec.networks
 /** For nodes that have not reported. */
@@ -21,6 +22,7 @@ export const routers = defineResource({
   message: 'Router',
   kind: 'router',
   codec: routerCodec,
+  convergence: routerCheck,
   selects: selectByTenant,
   derived: ['status.phase', 'status.message'],
   present: (router, { state }) => presentRouter(state, router),

@@ -20,6 +20,7 @@ export const securityGroups = defineResource({
   message: 'SecurityGroup',
   kind: 'securityGroup',
   codec: securityGroupCodec,
+  convergence: { unchecked: 'nodes apply it as a part of its networks' },
   selects: selectByTenant,
   derived: ['status'],
   present: (group, { state }) => ({ ...group, status: { machineCount: countOf(state, group) } }),

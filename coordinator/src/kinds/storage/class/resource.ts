@@ -1,5 +1,6 @@
 /** Defines the API resource for storage classes. */
 import { classCodec, classSpecCodec } from '@keelson/shared/codec'
+import { CONFIGURATION } from '../../common/convergence.ts'
 import { defineResource } from '../../kind.ts'
 import { admitClassSpec } from './admit.ts'
 
@@ -8,6 +9,7 @@ export const storageClasses = defineResource({
   message: 'StorageClass',
   kind: 'class',
   codec: classCodec,
+  convergence: CONFIGURATION,
   written: {
     codec: classSpecCodec,
     admit: admitClassSpec,

@@ -5,6 +5,7 @@ import { findCatalogImage, IMAGE_CATALOG } from '@keelson/shared/image-catalog'
 import { checkScopedName, type ImageSpec } from '@keelson/shared/model'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
+import { imageCheck } from './convergence.ts'
 
 const MOST_CHARACTERS = 2_000
 
@@ -13,6 +14,7 @@ export const images = defineResource({
   message: 'Image',
   kind: 'image',
   codec: imageCodec,
+  convergence: imageCheck,
   selects: selectByTenant,
   present(image, { isTenant }) {
     // Tenants see no nodes, and neither an image's source nor the locations of its copies.

@@ -5,12 +5,14 @@ import { provisionableBytes } from '../../../placement/index.ts'
 import { poolId } from '../../../state/index.ts'
 import { findNode, findPool } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
+import { poolCheck } from './convergence.ts'
 
 /** Pools in the API, each with its provisioned size and why it is unschedulable. */
 export const pools = defineResource({
   message: 'StoragePool',
   kind: 'pool',
   codec: poolCodec,
+  convergence: poolCheck,
   find(state, asked, host) {
     const [node, name] = asked.includes('/') ? asked.split('/', 2) : [host, asked]
     const { meta, spec } = findPool(state, name ?? '', node ?? '')

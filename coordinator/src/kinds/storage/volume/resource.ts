@@ -3,6 +3,7 @@ import { volumeCodec } from '@keelson/shared/codec'
 import { isImageCopy } from '@keelson/shared/model'
 import { findNode } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
+import { volumeCheck } from './convergence.ts'
 
 /** Volumes in the API. */
 export const volumes = defineResource({
@@ -10,6 +11,7 @@ export const volumes = defineResource({
   kind: 'volume',
   codec: volumeCodec,
   isInternal: ({ meta, status }) => status.temporaryFor !== undefined || isImageCopy(meta.name),
+  convergence: volumeCheck,
   selects({ node = '' }, state) {
     if (node === '') return undefined
     const names = state.nodeIndex.volumesOn(findNode(state, node).meta.name)

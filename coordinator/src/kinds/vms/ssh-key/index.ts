@@ -2,6 +2,7 @@
 import { sshKeyCodec, sshKeySpecCodec } from '@keelson/shared/codec'
 import type { SshKey, SshKeySpec } from '@keelson/shared/model'
 import type { OwnedCreateFields, ReplaceSpecFields } from '../../common/command.ts'
+import { CONFIGURATION } from '../../common/convergence.ts'
 import { defineKind, defineResource, selectByTenant } from '../../kind.ts'
 import {
   admitSshKeySpec,
@@ -28,6 +29,7 @@ const sshKeys = defineResource({
   message: 'SshKey',
   kind: 'sshKey',
   codec: sshKeyCodec,
+  convergence: CONFIGURATION,
   selects: selectByTenant,
   written: {
     codec: sshKeySpecCodec,

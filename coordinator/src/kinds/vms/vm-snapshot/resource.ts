@@ -2,6 +2,7 @@
 import { vmSnapshotCodec } from '@keelson/shared/codec'
 import { findVm } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
+import { vmSnapshotCheck } from './convergence.ts'
 import { withCurrentPhase } from './status.ts'
 
 /** VM snapshots in the API. */
@@ -9,6 +10,7 @@ export const vmSnapshots = defineResource({
   message: 'VmSnapshot',
   kind: 'vmSnapshot',
   codec: vmSnapshotCodec,
+  convergence: vmSnapshotCheck,
   selects({ virtualMachine = '' }, state) {
     if (virtualMachine === '') return undefined
     const { uid } = findVm(state, virtualMachine).meta

@@ -2,12 +2,14 @@
 import { virtualMachineCodec } from '@keelson/shared/codec'
 import { findNode } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
+import { vmCheck } from './convergence.ts'
 
 /** VMs in the API, each with how its disks fare on its node. */
 export const virtualMachines = defineResource({
   message: 'VirtualMachine',
   kind: 'virtualMachine',
   codec: virtualMachineCodec,
+  convergence: vmCheck,
   selects({ node = '', tenant = '' }, state) {
     if (node === '' && tenant === '') return undefined
     if (node !== '') findNode(state, node)

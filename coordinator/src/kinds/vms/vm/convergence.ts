@@ -1,17 +1,17 @@
-/** Convergence of VMs. */
+/** Says why a VM is not as requested. */
 import type { Condition } from '@keelson/shared/model'
-import type { StateView, VmRecord } from '../../state/index.ts'
-import { whyVolumeUnavailable } from '../common/volume-outage.ts'
-import { isVmDown } from '../vms/vm/outage.ts'
-import { isOnNode } from '../vms/vm/phase.ts'
-import { HELD } from '../vms/vm/run-state.ts'
-import { stopSecondsOf } from '../vms/vm/stop-grace.ts'
+import type { StateView, VmRecord } from '../../../state/index.ts'
 import {
   type ConvergenceCheck,
   type Divergence,
   OUTAGE_DELAY_MS,
   type Problem,
-} from './divergence.ts'
+} from '../../common/convergence.ts'
+import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
+import { isVmDown } from './outage.ts'
+import { isOnNode } from './phase.ts'
+import { HELD } from './run-state.ts'
+import { stopSecondsOf } from './stop-grace.ts'
 
 const FAILED: Problem = {
   reason: 'MachineFailed',

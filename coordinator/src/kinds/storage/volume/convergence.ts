@@ -1,4 +1,4 @@
-/** Convergence of volumes. */
+/** Says why a volume is not as requested. */
 import {
   countedReplicas,
   isDiskful,
@@ -7,8 +7,7 @@ import {
   type Replica,
   type Volume,
 } from '@keelson/shared/model'
-import { poolId } from '../../state/index.ts'
-import { whyVolumeUnavailable } from '../common/volume-outage.ts'
+import { poolId } from '../../../state/index.ts'
 import {
   type ConvergenceCheck,
   type Divergence,
@@ -16,7 +15,8 @@ import {
   OUTAGE_DELAY_MS,
   type Problem,
   TRANSFER_DELAY_MS,
-} from './divergence.ts'
+} from '../../common/convergence.ts'
+import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
 
 const UNAVAILABLE: Problem = {
   reason: 'VolumeFailed',

@@ -52,6 +52,14 @@ export interface Unchecked {
   readonly unchecked: string
 }
 
+/** For a kind that is plain configuration. */
+export const CONFIGURATION: Unchecked = { unchecked: 'it takes effect when it is stored' }
+
+/** A failure is reported sooner than a copy that may still be running. */
+export function copyDelayMs(phase: string): number {
+  return phase === 'Failed' ? SETUP_DELAY_MS : TRANSFER_DELAY_MS
+}
+
 /** The warning for resources that stay pending or have failed. */
 export function notReady(reason: string, title: string): Problem {
   return {
