@@ -107,17 +107,22 @@ it.each([3, 4])('runs the VM of a lost pool again, with %i nodes', (nodes) =>
   }),
 )
 
-it('rebuilds the replica of a VM that keeps running on a failed pool', () =>
+it('leaves a VM running on a failed pool, and rebuilds its replica after a stop and start', () =>
   runScenario({ nodes: 4 }, async (scenario) => {
     const { host, run, state, until } = scenario
     const node = await scenario.createVm('web', 3)
-    const { startedAt } = state().virtualMachines.get('web')!.status
+    const update = { name: 'web', setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
 
     host(node).disk.pools.clear()
-    await until(() => nodesIn(scenario, 'Ready', 'web-root').filter((one) => one !== node)[2])
-    expect(state().virtualMachines.get('web')!.status).toMatchObject({ node, startedAt })
+    await scenario.wait(60_000)
+    expect(state().virtualMachines.get('web')!.status).toMatchObject({ node, phase: 'Running' })
+    await expect(run('MoveVirtualMachine', { name: 'web', toNode: '' })).rejects.toThrow(
+      `pool ${node}/local has failed`,
+    )
 
-    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    await run('UpdateVirtualMachine', { ...update, runPolicy: 'Halted' })
+    await until(() => state().virtualMachines.get('web')!.status.node === '')
+    await run('UpdateVirtualMachine', { ...update, runPolicy: 'Always' })
     await untilRebuilt(scenario, 'web-root')
     await until(() => scenario.isWriting('web'))
   }))

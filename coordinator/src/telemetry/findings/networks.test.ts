@@ -28,8 +28,8 @@ it('reports a failed bridge, and its router until the gateway has moved', async 
 
   const bridgeDown = 'BridgeDown bridge/a1/br-ex: no such device'
   expect(await findingsAfter('bridge report a1 Failed no such device')).toEqual([
-    'GatewayDown router/edge: gateway node a1 cannot forward: bridge br-ex: no such device',
     bridgeDown,
+    'GatewayDown router/edge: gateway node a1 cannot forward: bridge br-ex: no such device',
   ])
   expect(await findingsAfter('router exits')).toEqual([bridgeDown])
   expect(await findingsAfter('bridge report a1 Ready')).toEqual([])

@@ -18,12 +18,11 @@ import { refuseVolume } from '../../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { addReplica } from '../replica/add.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
-import { isConnected } from '../replica/connections.ts'
 import { longFailedPools } from '../replica/failed-pools.ts'
 import { findMovableReplica } from '../replica/move-source.ts'
 import { beginMove } from '../replica/move-start.ts'
 import { writesNeedQuorum } from '../replica/possible-writers.ts'
-import { dataReplicas, isCurrent } from '../replica/preconditions.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
 import { requireRemovable } from '../replica/removal.ts'
 import { restoreSpread } from '../replica/restore-spread.ts'
 import { findWriter } from '../replica/safety-rule.ts'
@@ -262,25 +261,21 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
 
   if (!isOnline(state, node)) {
     requireLost(state, volume, node)
-  } else if (isUsedOn(volume, node) && !writesToAllPeers(volume, own)) {
-    // A new voter would take the majority from the replicas that are current only because of it.
-    const remedy = `restore the pool, detach the volume, or run: keelson pool delete ${node}/${own.pool} --lost`
-    refuseVolume(volume, `is attached on ${node}, whose pool has failed; ${remedy}`)
   } else if (isUsedOn(volume, node)) {
-    // The move keeps this replica until it is detached, and checks its removal then.
-    return findMovableReplica(state, volume, node)
+    // A new voter would take the majority from the replicas that are current only because of it.
+    // A node without its pool does not connect to new peers either.
+    const release =
+      state.nodeIndex.vmsOf(volume.meta.name).size > 0
+        ? 'stop and start its VM'
+        : 'detach the volume'
+    const remedy = `restore the pool, ${release}, or run: keelson pool delete ${node}/${own.pool} --lost`
+    refuseVolume(volume, `is attached on ${node}, whose pool has failed; ${remedy}`)
   } else {
     findMovableReplica(state, volume, node)
   }
 
   requireRemovable(state, volume, own)
   return own
-}
-
-/** Whether the other replicas stay current by receiving the node's writes. */
-function writesToAllPeers(volume: Volume, own: Replica): boolean {
-  const peers = dataReplicas(volume).filter(({ node }) => node !== own.node)
-  return peers.every((peer) => isCurrent(peer) && isConnected(peer, own.node))
 }
 
 function replace(draft: Draft, volume: Volume, node: string): string {

@@ -24,6 +24,7 @@ import {
 } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
+import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
 import { followsItsDisks } from '../../storage/replica/offline-move.ts'
 import { detachFrom } from '../../storage/volume/attach.ts'
 import { failoverDelayMs } from './failover-delay.ts'
@@ -110,6 +111,7 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
   if (asked.isOutvoted && !isEnded) refuseVm(name, `does not need to fail over from ${node}`)
 
   const isRun = runsOnAssignedNode(vm) && !isEnded
+  if (isRun) refuseFailedPool(state, vm)
   if (isRun && asked.withLocalDisks && localVolumesOf(state, vm).length > 0)
     return migrateWithDisks(draft, vm, asked)
   const obstacle = isRun ? whyNotLiveMigratable(state, vm) : undefined
@@ -239,6 +241,21 @@ function noteOutvoted(draft: Draft, vm: VirtualMachine): void {
 }
 
 const NONE: ReadonlyMap<string, string> = new Map()
+
+/** A node without its pool cannot share the volume with the target, so the migration would hang. */
+function refuseFailedPool(state: StateView, vm: VirtualMachine): void {
+  const { meta, status } = vm
+  const failed = status.disks
+    .flatMap(({ volume }) => state.volumes.get(volume)?.status.replicas ?? [])
+    .find((one) => one.node === status.node && isInFailedPool(state, one))
+  if (!failed || status.phase !== 'Running' || whyNotLiveMigratable(state, vm)) return
+
+  refuseVm(
+    meta.name,
+    `cannot be migrated live: pool ${failed.node}/${failed.pool} has failed`,
+    `to restart it beside a healthy replica: keelson vm stop ${meta.name}, then keelson vm start ${meta.name}`,
+  )
+}
 
 function refuseLive(name: string, why: string): never {
   return refuseVm(
