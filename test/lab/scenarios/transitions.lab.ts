@@ -4,6 +4,7 @@ import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import {
+  countNodes,
   playTransitions,
   RECORDINGS,
   type TransitionHarness,
@@ -16,16 +17,18 @@ const isRecording = process.env.UPDATE_GOLDEN === '1'
 
 let lab: Lab
 beforeAll(async () => {
-  lab = await startLab({ name: 'transitions' })
+  lab = await startLab({ name: 'transitions', hosts: 4 })
 })
 afterAll(() => lab?.[Symbol.asyncDispose]())
 
 it.each(RECORDINGS.map((path) => [basename(path), path]))(
   'DRBD 9 behaves as in %s',
   async (_, path) => {
-    const hosts = await Promise.all(lab.hosts.map((host) => openReplicationHost(host)))
+    const recording = await readFile(path, 'utf8')
+    const nodes = lab.hosts.slice(0, countNodes(recording))
+    const hosts = await Promise.all(nodes.map((host) => openReplicationHost(host)))
     onTestFinished(async () => {
-      for (const { name, sh } of lab.hosts) {
+      for (const { name, sh } of nodes) {
         rejoin(lab, name)
         await sh('drbdsetup secondary data --force=yes')
       }
@@ -42,7 +45,6 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
       pause: () => delay(250),
       now: Date.now,
     }
-    const recording = await readFile(path, 'utf8')
     const played = await playTransitions(harness, recording)
     if (isRecording) await writeFile(path, played)
     else expect(played).toBe(recording)

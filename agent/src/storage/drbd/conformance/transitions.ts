@@ -1,7 +1,7 @@
 /**
- * Plays recorded state transitions of DRBD 9 on three nodes. A recording in `testdata/transitions`
- * is a list of steps (`> cut n1 n2`), each followed by the state in which the nodes settled. The
- * lab records and checks them on a real module; the unit tests hold the simulated DRBD to them.
+ * Plays recorded state transitions of DRBD 9. A recording in `testdata/transitions` is a list of
+ * steps (`> cut n1 n2; write n1`), each followed by the state in which the nodes settled. The lab
+ * records and checks them on a real module; the unit tests hold the simulated DRBD to them.
  */
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,7 +15,12 @@ export const RECORDINGS: readonly string[] = globSync(
   join(import.meta.dirname, '../testdata/transitions/*.txt'),
 ).sort()
 
-/** Three nodes, named n1 to n3, without any resource. */
+/** How many nodes a recording needs. */
+export function countNodes(recording: string): number {
+  return recording.includes('n4') ? 4 : 3
+}
+
+/** The nodes of a recording, named from n1, without any resource. */
 export interface TransitionHarness {
   readonly hosts: readonly ReplicationNode[]
   /** A state counts as settled when it has not changed for this long. */
@@ -56,7 +61,7 @@ export async function playTransitions(
   const played = [header]
   for (const block of blocks) {
     const [step = '', ...recorded] = block.trim().split('\n')
-    await perform(run, step)
+    for (const action of step.split('; ')) await perform(run, action)
     played.push(`${step}\n${await settle(run, recorded.join('\n'))}\n`)
   }
   return played.join('> ')
@@ -71,13 +76,22 @@ async function perform(run: Run, step: string): Promise<void> {
   }
   switch (verb) {
     case 'create':
-      return create(run, step.endsWith('tie-breaker') ? 1 : 0)
+      return create(run, Number(node), !step.endsWith('without quorum'))
     case 'attach':
       return want({ primary: true, ...(other === '--force' && { quorumOverride: 'once' }) })
     case 'detach':
       return want({ primary: false })
     case 'discard':
       return want({ primary: false, discardChanges: true })
+    case 'stop':
+    case 'start':
+      return want({ parked: verb === 'stop' })
+    case 'expect-diskless': {
+      const { peers } = configs.get(node)!.replication
+      return want({
+        peers: peers.map((peer) => (peer.node === other ? { ...peer, role: 'TieBreaker' } : peer)),
+      })
+    }
     case 'cut':
       return harness.setLink(node, other, false)
     case 'isolate':
@@ -100,8 +114,12 @@ async function perform(run: Run, step: string): Promise<void> {
   }
 }
 
-async function create({ configs, harness }: Run, witnesses: number): Promise<void> {
-  const volume = { witnesses, sizeBytes: 16 * MIB, replication: { options: QUICK_TIMEOUTS } }
+async function create({ configs, harness }: Run, replicas: number, quorum: boolean): Promise<void> {
+  const volume = {
+    witnesses: harness.hosts.length - replicas,
+    sizeBytes: 16 * MIB,
+    replication: { quorum, options: QUICK_TIMEOUTS },
+  }
   for (const config of await configureVolume(harness.hosts, volume))
     configs.set(config.node, config)
 }

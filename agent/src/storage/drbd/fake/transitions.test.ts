@@ -1,13 +1,21 @@
 import { readFile } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { expect, it } from 'vitest'
-import { playTransitions, RECORDINGS, type TransitionHarness } from '../conformance/transitions.ts'
+import {
+  countNodes,
+  playTransitions,
+  RECORDINGS,
+  type TransitionHarness,
+} from '../conformance/transitions.ts'
 import { createTestNetwork } from './fixture.ts'
 
 it.each(RECORDINGS.map((path) => [basename(path), path]))(
   'the simulated DRBD follows the real module in %s',
   async (_, path) => {
-    const { clock, hosts, network } = await createTestNetwork(3, { moduleVersion: '9.3.3' })
+    const recording = await readFile(path, 'utf8')
+    const { clock, hosts, network } = await createTestNetwork(countNodes(recording), {
+      moduleVersion: '9.3.3',
+    })
     const kernelOf = (node: string) => hosts.find(({ name }) => name === node)!.kernel
     const harness: TransitionHarness = {
       hosts,
@@ -23,7 +31,6 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
       pause: () => clock.advance(1_000),
       now: () => clock.now(),
     }
-    const recording = await readFile(path, 'utf8')
     expect(await playTransitions(harness, recording)).toBe(recording)
   },
 )
