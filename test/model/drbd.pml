@@ -1,27 +1,10 @@
 /*
  * The world that the rule has to cope with: one volume on DRBD 9, its agents and the network.
- * Sets of nodes are bit masks.
+ *
+ * A is attached at the start, and is the node that can be lost. C is the third data replica or the
+ * tiebreaker. D is the target of the move, which starts empty.
  */
-
-#define A 0 /* attached at the start, and the node that can be lost */
-#define B 1
-#define C 2 /* the third data replica, or the tiebreaker */
-#define D 3 /* the target of the move, which starts empty */
-
-#define ONLY(n)        (1 << (n))
-#define IN(set, n)     (((set) >> (n)) & 1)
-#define SIZE(set)      (IN(set, A) + IN(set, B) + IN(set, C) + IN(set, D))
-#define ADD(set, n)    set = set | ONLY(n)
-#define REMOVE(set, n) set = set & ~ONLY(n)
-#define PUT(set, n, c) set = (set & ~ONLY(n)) | ((c) -> ONLY(n) : 0)
-#define EACH(n)        for (n : A .. D)
-#define WHEN(c)        if :: else -> skip :: (c) ->
-#define END            fi
-
-#define MAJORITY(present, voters) (2 * SIZE((present) & (voters)) > SIZE(voters))
-
-#define ABC  7
-#define ABCD 15
+#include "sets.pml"
 
 byte diskful;        /* all nodes but the tiebreaker */
 byte side;           /* the nodes on one side of the network partition */
