@@ -98,16 +98,18 @@ export const OPERATIONS: Readonly<Record<OperationKind, Action>> = {
   },
 
   VirtualMachineMove: moveVm,
-  async VirtualMachineRollback(run, { vm }) {
+  async VirtualMachineRollback(run, subject) {
+    const request = { name: subject.vm, restart: true, requestId: '' }
+
+    if (run.world.rng.next() < 0.3) {
+      const backup = await backUp(run, { ...subject, volume: '' })
+      return run.admin.send('RollbackVirtualMachine', { ...request, snapshot: '', backup })
+    }
+
     const snapshot = run.newName('checkpoint')
-    await run.admin.send('CreateVmSnapshot', { name: snapshot, labels, virtualMachine: vm })
+    await run.admin.send('CreateVmSnapshot', { name: snapshot, labels, virtualMachine: subject.vm })
     await pause(run, SHORT_MS)
-    await run.admin.send('RollbackVirtualMachine', {
-      name: vm,
-      snapshot,
-      restart: true,
-      requestId: '',
-    })
+    return run.admin.send('RollbackVirtualMachine', { ...request, snapshot })
   },
   async VirtualMachineClone(run, { vm }) {
     const name = run.newName('twin')
@@ -239,7 +241,8 @@ async function rebalance({ admin, world }: Run, { node }: Subject): Promise<void
   })
 }
 
-async function backUp(run: Run, { volume }: Subject): Promise<string> {
+/** Backs up the volume, or the VM if no volume is named. */
+async function backUp(run: Run, { vm, volume }: Subject): Promise<string> {
   const { admin, newName, world } = run
   const target = 'nas'
 
@@ -259,7 +262,7 @@ async function backUp(run: Run, { volume }: Subject): Promise<string> {
     labels,
     target,
     volume,
-    virtualMachine: '',
+    virtualMachine: volume === '' ? vm : '',
     full: false,
   })
   await pause(run, LONG_MS)
