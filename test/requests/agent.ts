@@ -85,6 +85,7 @@ const CAPABILITIES = [
   'machine-move',
   'backupJob',
   'machine-tuning',
+  'machine-imported-hardware',
   'machine-pause',
 ]
 const LINKS = [

@@ -135,6 +135,7 @@ describe('an agent', () => {
       'machine-pause',
       'tpm',
       'machine-tuning',
+      'machine-imported-hardware',
       'machine-watchdog',
       'watchdog-service',
       'backupJob',

@@ -45,6 +45,7 @@ export function planDisks(
       const step = planAttached(disk, own, sizeBytes)
       if (step) return { ...plan, step }
       plan.isForStart ||= own.bus !== disk.bus.toLowerCase()
+      plan.isForStart ||= own.sectorSizeBytes !== disk.sectorSizeBytes
     } else if (disk.bus === 'Sata') plan.isForStart = true
     else if (sizeBytes === undefined) plan.waitsFor = `waits for volume ${disk.volume}`
     else {

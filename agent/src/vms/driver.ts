@@ -1,6 +1,11 @@
 /** The VM driver: runs the node's VMs with libvirt. */
 
-import { DISK_COPY_CAPABILITY, SPARSE_COPY_CAPABILITY, VM_TUNING } from '@keelson/shared/node-items'
+import {
+  DISK_COPY_CAPABILITY,
+  SPARSE_COPY_CAPABILITY,
+  VM_IMPORTED_HARDWARE,
+  VM_TUNING,
+} from '@keelson/shared/node-items'
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
 import { isDiskCopyStep, performDiskCopy } from './disk-copy/index.ts'
 import { inspectVm, type SharedDomainSettings, type TrackedVm, type VmStep } from './inspect.ts'
@@ -73,6 +78,7 @@ export function createVmDriver(
       PAUSE_CAPABILITY,
       WATCHDOG_CAPABILITY,
       VM_TUNING,
+      VM_IMPORTED_HARDWARE,
       ...hypervisor.machineTypes.slice(0, 1),
       ...(hypervisor.hasTpm ? [TPM_CAPABILITY] : []),
     ],

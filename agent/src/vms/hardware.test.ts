@@ -210,3 +210,24 @@ it('reports the CPU features of the running guest, not those of its next start',
   expect((await apply({ cpuModel: 'Westmere' })).cpuFeatures).not.toContain('aes')
   expect((await apply({ cpuModel: 'Westmere', starts: 1 })).cpuFeatures).toContain('aes')
 })
+
+it('gives the guest its SMBIOS UUID and sector sizes, and changes them at the next start', async () => {
+  const smbiosUuid = crypto.randomUUID()
+  const large = { sectorSizeBytes: 4096 } as const
+  const disks = [disk('root', large), disk('data', { ...large, bus: 'Scsi' })]
+  const largeDisks = () => monitor('info qtree').match(/logical_block_size = 4096/g) ?? []
+
+  await apply({ smbiosUuid, disks: disks.slice(0, 1) })
+  await apply({ smbiosUuid, disks })
+  expect(monitor('info uuid')).toContain(smbiosUuid)
+  expect(largeDisks()).toHaveLength(2)
+  expect(node.told(WEB)?.message).not.toContain('at the next start')
+
+  const changed = disks.with(0, disk('root'))
+  await apply({ smbiosUuid, disks: changed })
+  expect(node.told(WEB)?.message).toContain('at the next start')
+
+  await apply({ disks: changed, starts: 1 })
+  expect(monitor('info uuid')).toContain(WEB)
+  expect(largeDisks()).toHaveLength(1)
+})

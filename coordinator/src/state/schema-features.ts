@@ -114,10 +114,13 @@ export const NEW_IN_SCHEMA_23: NewFeatures = {}
 
 /** Features that need schema version 24. */
 export const NEW_IN_SCHEMA_24: NewFeatures = {
+  notificationTarget: ({ spec }) => spec.format && 'notification target with a format',
   virtualMachine({ pendingStart, spec, status }) {
     // An older coordinator would never release it.
     if (pendingStart) return 'reservation of a restored VM'
     if (status.rollback?.backup) return 'restore of a backup in place'
+    if (spec.smbiosUuid) return 'VM with an SMBIOS UUID'
+    if (spec.disks.some((disk) => disk.sectorSizeBytes === 4096)) return 'VM with 4096-byte sectors'
     return (spec.displayName ?? spec.description) && 'VM with a display name or description'
   },
   // An older coordinator would delete the volumes if the restore failed.

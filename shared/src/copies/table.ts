@@ -78,6 +78,7 @@ export const COPY_RULES = {
     evictionPolicy: ['keep', 'keep', 'keep', 'drop'],
     priority: ['keep', 'keep', 'keep', 'drop'],
     cloudInit: ['keep', 'keep', 'keep', 'renew'],
+    smbiosUuid: ['drop', 'drop', 'keep', 'keep'],
     // A copy that fails has to be deleted again.
     deletionProtection: DROP,
     // A copy with the display name of its source would be mistaken for it.
@@ -121,6 +122,7 @@ export const COPY_RULES = {
     source: RENEW,
     bus: ['keep', 'keep', 'keep', 'renew'],
     readOnly: KEEP,
+    sectorSizeBytes: KEEP,
   },
   VirtualMachineInterface: {
     name: ['keep', 'keep', 'keep', 'renew'],

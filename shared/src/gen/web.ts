@@ -1037,7 +1037,7 @@ export const updateNotificationTarget: Method<{ readonly name?: string; readonly
   answer: () => UpdateNotificationTargetResponseShape,
 }
 
-export const setNotificationTargetSecrets: Method<{ readonly name?: string; readonly signingKey?: string; readonly password?: string; readonly secretPath?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, SetNotificationTargetSecretsResponse> = {
+export const setNotificationTargetSecrets: Method<{ readonly name?: string; readonly signingKey?: string; readonly password?: string; readonly secretPath?: string; readonly dryRun?: boolean; readonly expectedUid?: string; readonly routingKey?: string; readonly accessToken?: string }, SetNotificationTargetSecretsResponse> = {
   path: '/keelson.v1.NotificationTargetService/SetNotificationTargetSecrets',
   answer: () => SetNotificationTargetSecretsResponseShape,
 }
@@ -4305,6 +4305,7 @@ const VirtualMachineSpecShape: Shape = {
   deletionProtection: { maybe: false },
   displayName: { maybe: '' },
   description: { maybe: '' },
+  smbiosUuid: { maybe: '' },
 }
 
 const ComputeDemandShape: Shape = {
@@ -4336,6 +4337,7 @@ const VirtualMachineDiskShape: Shape = {
   source: { oneOf: { volume: '', newVolume: () => NewVolumeShape } },
   bus: { after: 'DISK_BUS_', unset: 'Virtio' },
   readOnly: false,
+  sectorSizeBytes: { maybe: 0 },
 }
 
 const NewVolumeShape: Shape = {
@@ -5667,6 +5669,7 @@ const NotificationTargetSpecShape: Shape = {
   urgentOnly: false,
   groupSeconds: 0,
   heartbeatSeconds: 0,
+  format: { maybe: { after: 'NOTIFICATION_FORMAT_', unset: 'Generic' } },
 }
 
 const NotificationTargetStatusShape: Shape = {
@@ -5675,6 +5678,7 @@ const NotificationTargetStatusShape: Shape = {
   queued: 0,
   dropped: 0,
   signed: false,
+  retryAt: { maybe: TIME },
 }
 
 const UpdateNotificationTargetResponseShape: Shape = {

@@ -39,6 +39,7 @@ export {
   addressBitsFor,
   type InterfaceSpec,
   VM_HARDWARE_VERSION,
+  VM_IMPORTED_HARDWARE,
   VM_TUNING,
   type VmBinding,
   type VmDiskSpec,

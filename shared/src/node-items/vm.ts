@@ -11,6 +11,8 @@ import { diskCopyOrder, diskCopyStatus } from './volume-copy.ts'
 /** XML cannot represent most control characters. */
 const label = text('name', /^\P{Cc}{1,253}$/u)
 
+const uuid = text('UUID', /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)
+
 /** For reads and writes together; 0 for no limit. */
 const diskLimits = v.object({ iops: integer(0), bytesPerSecond: integer(0) })
 
@@ -31,6 +33,8 @@ const disk = v.object({
   /** "Firmware" is the volume for the TPM state and the UEFI variables. */
   bus: v.picklist(['Virtio', 'Scsi', 'Sata', 'Firmware']),
   isReadOnly: v.boolean(),
+  /** Absent for 512. */
+  sectorSizeBytes: v.optional(v.literal(4096)),
   /** Cloud-init files by name. The node builds this disk itself. */
   files: v.optional(v.record(text('file name', /^[a-z\d-]{1,32}$/), v.string())),
   limits: v.optional(diskLimits),
@@ -94,7 +98,9 @@ const spec = v.object({
   /** From version 2, vCPUs are sockets and virtio-net has several queues. Default: 1. */
   hardwareVersion: v.optional(integer(1)),
   diskCopy: v.optional(diskCopyOrder),
-  generationId: v.optional(text('UUID', /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)),
+  generationId: v.optional(uuid),
+  /** Absent for the VM's UID. */
+  smbiosUuid: v.optional(uuid),
   layout: v.optional(layout),
   move: v.optional(migrationOrder),
   /** A running guest keeps its disks and interfaces, which are newer than this restored spec. */
@@ -181,6 +187,9 @@ export type VmBinding = Infer<typeof binding>
 
 /** Capability of agents that apply limits, interface models and Windows settings. */
 export const VM_TUNING = 'machine-tuning'
+
+/** Capability of agents that apply an SMBIOS UUID and sector sizes. */
+export const VM_IMPORTED_HARDWARE = 'machine-imported-hardware'
 
 /** The virtual hardware of new VMs. A VM keeps the version that it was created with. */
 export const VM_HARDWARE_VERSION = 2

@@ -47,6 +47,7 @@ export function renderCompute(
     renderNumaBinding(spec),
     renderFirmware(spec, machineType),
     `<features><acpi/><apic/>${isWindows ? renderHyperV(HYPER_V[virtualization]) : ''}</features>`,
+    renderSmbiosUuid(spec),
     renderCpu(spec),
     isWindows ? WINDOWS_CLOCK : "<clock offset='utc'/>",
   ].join('')
@@ -56,6 +57,17 @@ export function renderCompute(
 export function renderMemory(sizeBytes: number): string {
   const target = `<target><size unit='b'>${sizeBytes}</size><node>0</node></target>`
   return `<memory model='dimm'>${target}</memory>`
+}
+
+/** libvirt's <sysinfo> accepts only the domain's own UUID, which has to be unique on the node. */
+function renderSmbiosUuid({ smbiosUuid }: VmSpec): string {
+  if (smbiosUuid === undefined) return ''
+
+  return [
+    "<qemu:commandline xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>",
+    `<qemu:arg value='-smbios'/><qemu:arg value='type=1,uuid=${smbiosUuid}'/>`,
+    '</qemu:commandline>',
+  ].join('')
 }
 
 function renderHyperV(features: readonly string[]): string {

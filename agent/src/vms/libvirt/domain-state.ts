@@ -22,6 +22,8 @@ export interface ObservedVmDisk extends DomainDisk {
   readonly bus: string
   /** As the guest sees it. */
   readonly sizeBytes: number | undefined
+  /** Absent for the default. */
+  readonly sectorSizeBytes?: number | undefined
   readonly limits?: VmDiskSpec['limits']
   /** The state of its block copy or commit job, if it has one. */
   readonly mirror?: 'Copying' | 'Ready' | undefined
@@ -135,7 +137,17 @@ export function parseDomain(
     const limits = iops + bytesPerSecond > 0 ? { iops, bytesPerSecond } : undefined
     const hasOverlay = attributeAt(disk, 'driver', 'type') === 'qcow2' || undefined
     const mirror = mirrorOf(disk)
-    return { device, target, bus, sizeBytes: sizes.get(target), limits, mirror, hasOverlay }
+    const sectorSizeBytes = Number(attributeAt(disk, 'blockio', 'logical_block_size')) || undefined
+    return {
+      device,
+      target,
+      bus,
+      sizeBytes: sizes.get(target),
+      sectorSizeBytes,
+      limits,
+      mirror,
+      hasOverlay,
+    }
   })
   const cards = cardsOf(live)
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')

@@ -108,7 +108,7 @@ function renderBootOrder({ bootsFirstDiskOnly }: VmSpec, index: number): string 
 
 /** The element of one disk; `boot` says when it is booted from. */
 export function renderDisk(
-  { bus, isReadOnly, limits, name, volume }: DiskSpec,
+  { bus, isReadOnly, limits, name, sectorSizeBytes, volume }: DiskSpec,
   layout: VmLayout,
   { deviceDirectory }: DomainNodeSettings,
   boot = '',
@@ -123,6 +123,9 @@ export function renderDisk(
     `<disk type='block' device='${device}'>`,
     `<driver name='qemu' type='raw' cache='none' io='native' error_policy='stop'${space}${thread}/>`,
     `<source dev='${escapeXml(join(deviceDirectory, volume))}'/>`,
+    sectorSizeBytes
+      ? `<blockio logical_block_size='${sectorSizeBytes}' physical_block_size='${sectorSizeBytes}'/>`
+      : '',
     `<target dev='${target}' bus='${bus.toLowerCase()}'/>`,
     bus === 'Scsi' ? renderScsiAddress(target) : renderAddress(layout, diskKey(volume)),
     limits ? `<iotune><total_iops_sec>${limits.iops}</total_iops_sec>` : '',

@@ -1,6 +1,6 @@
 /** Flags for a VM's disks, on new or existing volumes. */
 import { DiskBus, TieBreakerMode, type VirtualMachineDisk, VolumeSpec } from '@keelson/shared/api'
-import { checkName, checkScopedName, localName, parseSize } from '@keelson/shared/model'
+import { checkName, checkScopedName, localName, parseSizeInput } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { repeated } from '../../verb/index.ts'
 
@@ -32,6 +32,7 @@ export interface ExistingVolumeRequest {
   readonly readOnly: boolean
   /** A read-only SATA disk is a CD-ROM. */
   readonly bus: DiskBus
+  readonly sectorSizeBytes?: number | undefined
 }
 
 /** Disks in the order of the guest: new ones first. */
@@ -43,10 +44,18 @@ export const diskFlags = {
   ),
   volume: repeated(
     'name[,ro|cd][,bus=…]',
-    'attach an existing volume; add ro for read-only, cd for a CD-ROM, or bus=virtio|scsi|sata; may be repeated',
+    'attach an existing volume; add ro for read-only, cd for a CD-ROM, bus=virtio|scsi|sata, or sector-size=4096; may be repeated',
     (value): ExistingVolumeRequest => {
       const [option = '', bus] = /,bus=([^,]*)/.exec(value) ?? []
-      const [volume = '', mode, ...rest] = value.replace(option, '').split(',')
+      const [sectorOption = '', sectorSize] = /,sector-size=([^,]*)/.exec(value) ?? []
+      if (sectorSize !== undefined && !['512', '4096'].includes(sectorSize)) {
+        throw usageError(`"${value}": sector-size must be 512 or 4096`)
+      }
+
+      const [volume = '', mode, ...rest] = value
+        .replace(option, '')
+        .replace(sectorOption, '')
+        .split(',')
       if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode))
         throw usageError(`"${value}" is not name or name,ro or name,cd`)
       if (mode === 'cd' && (bus ?? 'sata') !== 'sata')
@@ -56,6 +65,7 @@ export const diskFlags = {
         volume: checkScopedName('volume', volume),
         readOnly: mode !== undefined,
         bus: bus === undefined ? usual : parseBus(bus),
+        sectorSizeBytes: Number(sectorSize) || undefined,
       }
     },
     { complete: 'volume' },
@@ -77,11 +87,12 @@ export function disksOf(
       },
     ),
     ...used.map(
-      ({ bus, volume, readOnly }): VirtualMachineDisk => ({
+      ({ bus, volume, readOnly, sectorSizeBytes }): VirtualMachineDisk => ({
         name: localName(volume),
         source: { $case: 'volume', value: volume },
         readOnly,
         bus,
+        sectorSizeBytes,
       }),
     ),
   ]
@@ -112,7 +123,7 @@ function parseDisk(value: string): NewDiskRequest {
   if (!Number.isInteger(replicas) || replicas > 8)
     throw usageError(`"${value}": replicas is not a whole number from 1 to 8`)
   const spec = VolumeSpec.fromPartial({
-    sizeBytes: BigInt(parseSize(size)),
+    sizeBytes: BigInt(parseSizeInput(size, 'capacity')),
     storageClass: take('class'),
     pool: take('pool'),
     replicas,

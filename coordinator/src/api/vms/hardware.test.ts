@@ -1,7 +1,12 @@
 /** Virtual hardware from the request to the node's item: it is delivered or refused. */
 import { inspect } from 'node:util'
 import type { HardwareSection, Hello, NodeHypervisor, VirtualMachine } from '@keelson/shared/model'
-import { type ItemSpec, type ItemStatus, VM_TUNING } from '@keelson/shared/node-items'
+import {
+  type ItemSpec,
+  type ItemStatus,
+  VM_IMPORTED_HARDWARE,
+  VM_TUNING,
+} from '@keelson/shared/node-items'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { vmSpec } from '../../kinds/vms/vm/desired-item.ts'
 import { liveMigrationTarget } from '../../kinds/vms/vm/migratability.ts'
@@ -387,4 +392,29 @@ it("refuses a node whose CPU cannot address the VM's memory", async () => {
   const cpu = { flags: [], packages: [], caches: [], vulnerabilities: {}, physicalAddressBits: 41 }
   await reportInventory('n0', { cpu })
   await expectRefusal('CPU has 41 physical address bits', { memoryBytes: 1024 * GIB })
+})
+
+it('keeps an SMBIOS UUID and a sector size until an update resets them', async () => {
+  const uuid = crypto.randomUUID()
+  const spec = (smbiosUuid?: string, disk: object = {}): object => ({
+    ...ON_N0,
+    smbiosUuid,
+    disks: [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 24 } }, ...disk }],
+  })
+  const delivered = () => [item('web').smbiosUuid, item('web').disks[0]!.sectorSizeBytes]
+
+  const imported = spec(uuid.toUpperCase(), { sectorSizeBytes: 4096 })
+  await expect(create('web', {}, imported)).rejects.toThrow('keelson node upgrade')
+  await connect('n0', VM_TUNING, VM_IMPORTED_HARDWARE)
+  await create('web', {}, imported)
+
+  await update('web', { vcpus: 3 }, spec())
+  expect(delivered()).toEqual([uuid, 4096])
+
+  await expect(update('web', {}, spec('a,serial=b'))).rejects.toThrow('must be a UUID')
+  await expect(update('web', {}, spec(uuid, { bus: 'DISK_BUS_SATA' }))).rejects.toThrow('SCSI bus')
+  await expect(update('web', {}, spec(uuid, { sectorSizeBytes: 520 }))).rejects.toThrow('neither')
+
+  await update('web', {}, spec('', { sectorSizeBytes: 512 }))
+  expect(delivered()).toEqual([undefined, undefined])
 })

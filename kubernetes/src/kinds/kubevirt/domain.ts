@@ -131,11 +131,14 @@ export const DISK_DEVICE_PREFIX = 'disk-'
 
 /** The device of a disk, without its boot order. */
 export function diskDevice(disk: GuestDisk, { preference }: Guest): DiskDevice {
-  const { isOptical, isReadOnly, name } = disk
+  const { isOptical, isReadOnly, name, sectorSizeBytes } = disk
   const bus = disk.bus ?? (isOptical ? 'sata' : preference ? undefined : 'virtio')
   const device = { ...(bus && { bus }), ...(isReadOnly && { readonly: true }) }
   return {
     name: DISK_DEVICE_PREFIX + name,
     ...(isOptical ? { cdrom: device } : { disk: device, serial: name.slice(0, SERIAL) }),
+    ...(sectorSizeBytes && {
+      blockSize: { custom: { logical: sectorSizeBytes, physical: sectorSizeBytes } },
+    }),
   }
 }

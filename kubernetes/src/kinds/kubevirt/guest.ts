@@ -13,6 +13,7 @@ export interface GuestDisk {
   readonly claim: string
   readonly isOptical?: boolean
   readonly isReadOnly?: boolean
+  readonly sectorSizeBytes?: number | undefined
   /** Whether it was added while the guest ran. */
   readonly isHotplugged?: boolean
   /** "virtio", "scsi" or "sata"; absent leaves it to the preference. */

@@ -32,13 +32,19 @@ export function createNativeGuestResolver(world: ControllerContext) {
       })
       if (trouble) return trouble
       const bus = BUSES[disk.bus]
-      disks.push({ name: disk.name, claim: claiming.name, isReadOnly: disk.readOnly, ...bus })
+      disks.push({
+        name: disk.name,
+        claim: claiming.name,
+        isReadOnly: disk.readOnly,
+        sectorSizeBytes: disk.sectorSizeBytes,
+        ...bus,
+      })
     }
     const devices = spec!.compute!.devices.flatMap(({ count, resource }) =>
       Array<string>(count || 1).fill(resource),
     )
     const networks = spec!.interfaces
-    return { namespace, name, labels: {}, uuid: uid, disks, devices, networks }
+    return { namespace, name, labels: {}, uuid: spec!.smbiosUuid || uid, disks, devices, networks }
   }
 }
 

@@ -58,6 +58,7 @@ export interface DiskDevice {
   readonly cdrom?: object
   readonly serial?: string
   readonly shareable?: boolean
+  readonly blockSize?: { readonly custom: { readonly logical: number; readonly physical: number } }
 }
 
 /** The spec of an instance, or of a VM's template. */

@@ -159,3 +159,12 @@ it('passes Windows settings and the interface model to KubeVirt', () => {
     },
   )
 })
+
+it('passes the sector size to KubeVirt', () => {
+  const disks = [{ name: 'root', claim: 'root', sectorSizeBytes: 4096 }]
+  const { domain } = buildKubeVirtVm(vm, { ...guest, disks }, ['n1']).spec.template.spec
+
+  expect(domain?.devices?.disks?.[0]?.blockSize).toEqual({
+    custom: { logical: 4096, physical: 4096 },
+  })
+})

@@ -4,6 +4,8 @@ import type * as pb from '../keelson/v1/notification_target.ts'
 import * as to from '../../codec/record.ts'
 import { objectMetaCodec } from './common.ts'
 
+export const notificationFormatCodec = to.defaulting(to.oneOf<pb.NotificationFormat, model.NotificationFormat>({ 1: 'Generic', 2: 'Slack', 3: 'Discord', 4: 'Teams', 5: 'Ntfy', 6: 'Pagerduty' }), 0, 'Generic')
+
 export const notificationTargetSpecCodec = to.record<pb.NotificationTargetSpec, model.NotificationTargetSpec>({
   url: to.text,
   sender: to.text,
@@ -13,6 +15,7 @@ export const notificationTargetSpecCodec = to.record<pb.NotificationTargetSpec, 
   urgentOnly: to.bool,
   groupSeconds: to.number,
   heartbeatSeconds: to.number,
+  format: to.optional(notificationFormatCodec),
 })
 
 export const notificationTargetStatusCodec = to.record<pb.NotificationTargetStatus, model.NotificationTargetStatus>({
@@ -21,6 +24,7 @@ export const notificationTargetStatusCodec = to.record<pb.NotificationTargetStat
   queued: to.number,
   dropped: to.number,
   signed: to.bool,
+  retryAt: to.optional(to.time),
 })
 
 export const notificationTargetCodec = to.record<pb.NotificationTarget, model.NotificationTarget>({

@@ -30,6 +30,7 @@ export const virtualMachineDiskCodec = to.record<pb.VirtualMachineDisk, model.Vi
   source: to.choice({ volume: to.text, newVolume: newVolumeCodec }),
   bus: diskBusCodec,
   readOnly: to.bool,
+  sectorSizeBytes: to.optional(to.number),
 })
 
 export const virtualMachineInterfaceCodec = to.record<pb.VirtualMachineInterface, model.VirtualMachineInterface>({
@@ -62,6 +63,7 @@ export const virtualMachineSpecCodec = to.record<pb.VirtualMachineSpec, model.Vi
   deletionProtection: to.optional(to.bool),
   displayName: to.optional(to.text),
   description: to.optional(to.text),
+  smbiosUuid: to.optional(to.text),
 })
 
 export const numaReservationCodec = to.record<pb.NumaReservation, model.NumaReservation>({

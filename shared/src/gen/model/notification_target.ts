@@ -1,6 +1,9 @@
 // Made of keelson/v1/notification_target.proto by `make gen`.
 import { type ObjectMeta } from './common.ts'
 
+/** The request that a webhook expects. */
+export type NotificationFormat = 'Generic' | 'Slack' | 'Discord' | 'Teams' | 'Ntfy' | 'Pagerduty'
+
 /** Desired state of a notification target. It contains no secrets. */
 export interface NotificationTargetSpec {
   /**
@@ -22,6 +25,8 @@ export interface NotificationTargetSpec {
   readonly groupSeconds: number
   /** If not 0, the target gets a heartbeat at this interval instead of notifications; 10 to 86400. */
   readonly heartbeatSeconds: number
+  /** The service behind a webhook; absent for GENERIC and for e-mail. */
+  readonly format?: NotificationFormat
 }
 
 /** Observed state of a notification target. */
@@ -36,6 +41,8 @@ export interface NotificationTargetStatus {
   readonly dropped: number
   /** Whether the target has a signing key. */
   readonly signed: boolean
+  /** No delivery is attempted before this time, which the receiver has set with Retry-After. */
+  readonly retryAt?: number
 }
 
 /** A webhook or mail server that is notified of problems, failovers and failed backups. */

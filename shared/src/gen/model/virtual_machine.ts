@@ -41,6 +41,11 @@ export interface VirtualMachineDisk {
   readonly bus: DiskBus
   /** Whether the guest may only read it. */
   readonly readOnly: boolean
+  /**
+   * Sector size that the guest sees: 512 (the default) or 4096, which needs VIRTIO or SCSI. It must
+   * match the disk's partition table. An update that omits it keeps the stored value.
+   */
+  readonly sectorSizeBytes?: number
 }
 
 /** A network interface of a VM. */
@@ -120,6 +125,11 @@ export interface VirtualMachineSpec {
    * string removes it.
    */
   readonly description?: string
+  /**
+   * The SMBIOS UUID that the guest sees from its next start; absent or empty for meta.uid. An update
+   * that omits it keeps the stored value.
+   */
+  readonly smbiosUuid?: string
 }
 
 /** Resources reserved for a VM on one NUMA node. */

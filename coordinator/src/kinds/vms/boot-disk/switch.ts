@@ -77,7 +77,9 @@ function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
   return `reinstalled from image ${image}; ${fate}`
 }
 
-function withNewVolume(disk: VirtualMachineDisk, goal: Reinstall): VirtualMachineDisk {
+function withNewVolume(old: VirtualMachineDisk, goal: Reinstall): VirtualMachineDisk {
+  // Images are partitioned for 512-byte sectors.
+  const { sectorSizeBytes: _, ...disk } = old
   const { source } = disk
   const { name } = goal.volume
   if (source.type === 'Volume') return { ...disk, source: { type: 'Volume', volume: name } }

@@ -111,7 +111,7 @@ export function powerAfterRollback(
 function restoredSpec({ spec }: VirtualMachine, { status }: VmSnapshot): VirtualMachineSpec {
   const disks = status.vmSpec.disks.flatMap((saved) => {
     const current = spec.disks.find((disk) => volumeOf(disk) === volumeOf(saved))
-    if (current) return { ...current, name: saved.name, bus: saved.bus, readOnly: saved.readOnly }
+    if (current) return { ...saved, source: current.source }
     // No snapshot keeps a read-only volume, so its name may be another's by now.
     return saved.readOnly ? [] : asExistingVolume(saved)
   })

@@ -35,6 +35,7 @@ import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
 import { admitVolumeSpec } from '../../storage/replica/admit.ts'
 import { checkCloudInit } from '../cloud-init/index.ts'
 import { checkDescription } from './description.ts'
+import { checkImportedHardware } from './imported-hardware.ts'
 
 const MIB = 2 ** 20
 const MOST_VCPUS = 1024
@@ -61,6 +62,7 @@ const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
 export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
   checkCompute(spec.compute, 'spec.compute')
   checkDescription(spec)
+  checkImportedHardware(spec)
   const { disks } = spec
   // Defaults are stored as absent fields, so that both ways to write them are the same spec.
   const { guestOs, ...compute } = spec.compute

@@ -6,6 +6,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { isAgentEngine } from './agent-engine.ts'
 import { resolveCpuModel } from './cpu-model.ts'
 import { withDescription } from './description.ts'
+import { withImportedHardware } from './imported-hardware.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { freeVolumeName, withReinstalledNames } from './volume-names.ts'
 
@@ -23,7 +24,7 @@ export function completeVmSpec(
   origin: ResourceOrigin = {},
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
-  const described = withDescription(asked, existing?.spec)
+  const described = withImportedHardware(withDescription(asked, existing?.spec), existing?.spec)
   const spec = withDefaultClass(
     withProtection(withReinstalledNames(described, existing), existing?.spec),
     defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),

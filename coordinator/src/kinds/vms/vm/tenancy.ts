@@ -68,7 +68,7 @@ export const tenancy: Tenancy = {
     },
     // A random id, known only to the user who opened the console.
     WriteConsoleRequest: { console: 'plain' },
-    VirtualMachineSpec: { displayName: 'plain', description: 'plain' },
+    VirtualMachineSpec: { smbiosUuid: 'plain', displayName: 'plain', description: 'plain' },
     ComputeDemand: { cpuModel: 'plain', cpuFeatures: 'plain', architecture: 'plain' },
     // Placement offers only the devices that an administrator has set aside for guests.
     DeviceDemand: { resource: 'plain', pciId: 'plain' },

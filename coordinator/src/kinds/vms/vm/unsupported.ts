@@ -8,7 +8,7 @@ import type {
   VirtualMachineDisk,
   VirtualMachineSpec,
 } from '@keelson/shared/model'
-import { VM_TUNING } from '@keelson/shared/node-items'
+import { VM_IMPORTED_HARDWARE, VM_TUNING } from '@keelson/shared/node-items'
 import {
   effectiveInterfaceLimit,
   engineOf,
@@ -119,6 +119,15 @@ export function whyAgentTooOld(
   node: string,
 ): string | undefined {
   const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
+  const isImported = spec.smbiosUuid || spec.disks.some((disk) => disk.sectorSizeBytes === 4096)
+  if (
+    isImported &&
+    capabilities.includes('machine') &&
+    !capabilities.includes(VM_IMPORTED_HARDWARE)
+  ) {
+    return 'its agent cannot set an SMBIOS UUID or sector size; run keelson node upgrade'
+  }
+
   if (capabilities.includes(VM_TUNING)) return undefined
   const isLimited = spec.interfaces.some((one) =>
     effectiveInterfaceLimit(state, tenant, one.limitBitsPerSecond),

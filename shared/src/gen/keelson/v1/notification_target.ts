@@ -30,6 +30,90 @@ export const protobufFileName = "keelson/v1/notification_target.proto";
 
 /** Destinations for notifications. */
 
+/** The request that a webhook expects. */
+export const NotificationFormat = {
+  /** NOTIFICATION_FORMAT_UNSPECIFIED - Defaults to GENERIC. */
+  NOTIFICATION_FORMAT_UNSPECIFIED: 0,
+  /** NOTIFICATION_FORMAT_GENERIC - Keelson's own JSON, as Standard Webhooks structures it. */
+  NOTIFICATION_FORMAT_GENERIC: 1,
+  /** NOTIFICATION_FORMAT_SLACK - A Slack incoming webhook. */
+  NOTIFICATION_FORMAT_SLACK: 2,
+  /** NOTIFICATION_FORMAT_DISCORD - A Discord webhook. */
+  NOTIFICATION_FORMAT_DISCORD: 3,
+  /** NOTIFICATION_FORMAT_TEAMS - A Microsoft Teams workflow that posts Adaptive Cards. */
+  NOTIFICATION_FORMAT_TEAMS: 4,
+  /** NOTIFICATION_FORMAT_NTFY - An ntfy topic. */
+  NOTIFICATION_FORMAT_NTFY: 5,
+  /** NOTIFICATION_FORMAT_PAGERDUTY - PagerDuty's Events API v2. Needs a routing key, and excludes heartbeats. */
+  NOTIFICATION_FORMAT_PAGERDUTY: 6,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type NotificationFormat = typeof NotificationFormat[keyof typeof NotificationFormat];
+
+export namespace NotificationFormat {
+  export type NOTIFICATION_FORMAT_UNSPECIFIED = typeof NotificationFormat.NOTIFICATION_FORMAT_UNSPECIFIED;
+  export type NOTIFICATION_FORMAT_GENERIC = typeof NotificationFormat.NOTIFICATION_FORMAT_GENERIC;
+  export type NOTIFICATION_FORMAT_SLACK = typeof NotificationFormat.NOTIFICATION_FORMAT_SLACK;
+  export type NOTIFICATION_FORMAT_DISCORD = typeof NotificationFormat.NOTIFICATION_FORMAT_DISCORD;
+  export type NOTIFICATION_FORMAT_TEAMS = typeof NotificationFormat.NOTIFICATION_FORMAT_TEAMS;
+  export type NOTIFICATION_FORMAT_NTFY = typeof NotificationFormat.NOTIFICATION_FORMAT_NTFY;
+  export type NOTIFICATION_FORMAT_PAGERDUTY = typeof NotificationFormat.NOTIFICATION_FORMAT_PAGERDUTY;
+  export type UNRECOGNIZED = typeof NotificationFormat.UNRECOGNIZED;
+}
+
+export function notificationFormatFromJSON(object: any): NotificationFormat {
+  switch (object) {
+    case 0:
+    case "NOTIFICATION_FORMAT_UNSPECIFIED":
+      return NotificationFormat.NOTIFICATION_FORMAT_UNSPECIFIED;
+    case 1:
+    case "NOTIFICATION_FORMAT_GENERIC":
+      return NotificationFormat.NOTIFICATION_FORMAT_GENERIC;
+    case 2:
+    case "NOTIFICATION_FORMAT_SLACK":
+      return NotificationFormat.NOTIFICATION_FORMAT_SLACK;
+    case 3:
+    case "NOTIFICATION_FORMAT_DISCORD":
+      return NotificationFormat.NOTIFICATION_FORMAT_DISCORD;
+    case 4:
+    case "NOTIFICATION_FORMAT_TEAMS":
+      return NotificationFormat.NOTIFICATION_FORMAT_TEAMS;
+    case 5:
+    case "NOTIFICATION_FORMAT_NTFY":
+      return NotificationFormat.NOTIFICATION_FORMAT_NTFY;
+    case 6:
+    case "NOTIFICATION_FORMAT_PAGERDUTY":
+      return NotificationFormat.NOTIFICATION_FORMAT_PAGERDUTY;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return NotificationFormat.UNRECOGNIZED;
+  }
+}
+
+export function notificationFormatToJSON(object: NotificationFormat): string {
+  switch (object) {
+    case NotificationFormat.NOTIFICATION_FORMAT_UNSPECIFIED:
+      return "NOTIFICATION_FORMAT_UNSPECIFIED";
+    case NotificationFormat.NOTIFICATION_FORMAT_GENERIC:
+      return "NOTIFICATION_FORMAT_GENERIC";
+    case NotificationFormat.NOTIFICATION_FORMAT_SLACK:
+      return "NOTIFICATION_FORMAT_SLACK";
+    case NotificationFormat.NOTIFICATION_FORMAT_DISCORD:
+      return "NOTIFICATION_FORMAT_DISCORD";
+    case NotificationFormat.NOTIFICATION_FORMAT_TEAMS:
+      return "NOTIFICATION_FORMAT_TEAMS";
+    case NotificationFormat.NOTIFICATION_FORMAT_NTFY:
+      return "NOTIFICATION_FORMAT_NTFY";
+    case NotificationFormat.NOTIFICATION_FORMAT_PAGERDUTY:
+      return "NOTIFICATION_FORMAT_PAGERDUTY";
+    case NotificationFormat.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** A webhook or mail server that is notified of problems, failovers and failed backups. */
 export interface NotificationTarget {
   /** Resource metadata. */
@@ -65,6 +149,8 @@ export interface NotificationTargetSpec {
   groupSeconds: number;
   /** If not 0, the target gets a heartbeat at this interval instead of notifications; 10 to 86400. */
   heartbeatSeconds: number;
+  /** The service behind a webhook; absent for GENERIC and for e-mail. */
+  format?: NotificationFormat | undefined;
 }
 
 /** Observed state of a notification target. */
@@ -81,6 +167,8 @@ export interface NotificationTargetStatus {
   dropped: number;
   /** Whether the target has a signing key. */
   signed: boolean;
+  /** No delivery is attempted before this time, which the receiver has set with Retry-After. */
+  retryAt?: Date | undefined;
 }
 
 /** A target to create. */
@@ -249,7 +337,15 @@ export interface SetNotificationTargetSecretsRequest {
   /** Validate the request without changing anything. */
   dryRun: boolean;
   /** FAILED_PRECONDITION unless the resource has this meta.uid. */
-  expectedUid?: string | undefined;
+  expectedUid?:
+    | string
+    | undefined;
+  /** PagerDuty integration key. */
+  routingKey?:
+    | string
+    | undefined;
+  /** ntfy access token. */
+  accessToken?: string | undefined;
 }
 
 /** The changed target. */
@@ -389,6 +485,7 @@ function createBaseNotificationTargetSpec(): NotificationTargetSpec {
     urgentOnly: false,
     groupSeconds: 0,
     heartbeatSeconds: 0,
+    format: undefined,
   };
 }
 
@@ -417,6 +514,9 @@ export const NotificationTargetSpec: MessageFns<NotificationTargetSpec> = {
     }
     if (message.heartbeatSeconds !== 0) {
       writer.uint32(64).uint32(message.heartbeatSeconds);
+    }
+    if (message.format !== undefined) {
+      writer.uint32(72).int32(message.format);
     }
     return writer;
   },
@@ -498,6 +598,14 @@ export const NotificationTargetSpec: MessageFns<NotificationTargetSpec> = {
             message.heartbeatSeconds = reader.uint32();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.format = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -534,6 +642,7 @@ export const NotificationTargetSpec: MessageFns<NotificationTargetSpec> = {
         : isSet(object.heartbeat_seconds)
         ? globalThis.Number(object.heartbeat_seconds)
         : 0,
+      format: isSet(object.format) ? notificationFormatFromJSON(object.format) : undefined,
     };
   },
 
@@ -563,6 +672,9 @@ export const NotificationTargetSpec: MessageFns<NotificationTargetSpec> = {
     if (message.heartbeatSeconds !== 0) {
       obj.heartbeatSeconds = Math.round(message.heartbeatSeconds);
     }
+    if (message.format !== undefined) {
+      obj.format = notificationFormatToJSON(message.format);
+    }
     return obj;
   },
 
@@ -579,12 +691,13 @@ export const NotificationTargetSpec: MessageFns<NotificationTargetSpec> = {
     message.urgentOnly = object.urgentOnly ?? false;
     message.groupSeconds = object.groupSeconds ?? 0;
     message.heartbeatSeconds = object.heartbeatSeconds ?? 0;
+    message.format = object.format ?? undefined;
     return message;
   },
 };
 
 function createBaseNotificationTargetStatus(): NotificationTargetStatus {
-  return { deliveredAt: undefined, error: "", queued: 0, dropped: 0, signed: false };
+  return { deliveredAt: undefined, error: "", queued: 0, dropped: 0, signed: false, retryAt: undefined };
 }
 
 export const NotificationTargetStatus: MessageFns<NotificationTargetStatus> = {
@@ -603,6 +716,9 @@ export const NotificationTargetStatus: MessageFns<NotificationTargetStatus> = {
     }
     if (message.signed !== false) {
       writer.uint32(40).bool(message.signed);
+    }
+    if (message.retryAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.retryAt), writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -660,6 +776,14 @@ export const NotificationTargetStatus: MessageFns<NotificationTargetStatus> = {
             message.signed = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.retryAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -683,6 +807,11 @@ export const NotificationTargetStatus: MessageFns<NotificationTargetStatus> = {
       queued: isSet(object.queued) ? globalThis.Number(object.queued) : 0,
       dropped: isSet(object.dropped) ? globalThis.Number(object.dropped) : 0,
       signed: isSet(object.signed) ? globalThis.Boolean(object.signed) : false,
+      retryAt: isSet(object.retryAt)
+        ? fromJsonTimestamp(object.retryAt)
+        : isSet(object.retry_at)
+        ? fromJsonTimestamp(object.retry_at)
+        : undefined,
     };
   },
 
@@ -703,6 +832,9 @@ export const NotificationTargetStatus: MessageFns<NotificationTargetStatus> = {
     if (message.signed !== false) {
       obj.signed = message.signed;
     }
+    if (message.retryAt !== undefined) {
+      obj.retryAt = message.retryAt.toISOString();
+    }
     return obj;
   },
 
@@ -716,6 +848,7 @@ export const NotificationTargetStatus: MessageFns<NotificationTargetStatus> = {
     message.queued = object.queued ?? 0;
     message.dropped = object.dropped ?? 0;
     message.signed = object.signed ?? false;
+    message.retryAt = object.retryAt ?? undefined;
     return message;
   },
 };
@@ -2296,6 +2429,8 @@ function createBaseSetNotificationTargetSecretsRequest(): SetNotificationTargetS
     secretPath: undefined,
     dryRun: false,
     expectedUid: undefined,
+    routingKey: undefined,
+    accessToken: undefined,
   };
 }
 
@@ -2318,6 +2453,12 @@ export const SetNotificationTargetSecretsRequest: MessageFns<SetNotificationTarg
     }
     if (message.expectedUid !== undefined) {
       writer.uint32(50).string(message.expectedUid);
+    }
+    if (message.routingKey !== undefined) {
+      writer.uint32(58).string(message.routingKey);
+    }
+    if (message.accessToken !== undefined) {
+      writer.uint32(66).string(message.accessToken);
     }
     return writer;
   },
@@ -2383,6 +2524,22 @@ export const SetNotificationTargetSecretsRequest: MessageFns<SetNotificationTarg
             message.expectedUid = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.routingKey = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.accessToken = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2419,6 +2576,16 @@ export const SetNotificationTargetSecretsRequest: MessageFns<SetNotificationTarg
         : isSet(object.expected_uid)
         ? globalThis.String(object.expected_uid)
         : undefined,
+      routingKey: isSet(object.routingKey)
+        ? globalThis.String(object.routingKey)
+        : isSet(object.routing_key)
+        ? globalThis.String(object.routing_key)
+        : undefined,
+      accessToken: isSet(object.accessToken)
+        ? globalThis.String(object.accessToken)
+        : isSet(object.access_token)
+        ? globalThis.String(object.access_token)
+        : undefined,
     };
   },
 
@@ -2442,6 +2609,12 @@ export const SetNotificationTargetSecretsRequest: MessageFns<SetNotificationTarg
     if (message.expectedUid !== undefined) {
       obj.expectedUid = message.expectedUid;
     }
+    if (message.routingKey !== undefined) {
+      obj.routingKey = message.routingKey;
+    }
+    if (message.accessToken !== undefined) {
+      obj.accessToken = message.accessToken;
+    }
     return obj;
   },
 
@@ -2460,6 +2633,8 @@ export const SetNotificationTargetSecretsRequest: MessageFns<SetNotificationTarg
     message.secretPath = object.secretPath ?? undefined;
     message.dryRun = object.dryRun ?? false;
     message.expectedUid = object.expectedUid ?? undefined;
+    message.routingKey = object.routingKey ?? undefined;
+    message.accessToken = object.accessToken ?? undefined;
     return message;
   },
 };

@@ -556,7 +556,14 @@ export interface VirtualMachineSpec {
    * Notes about the VM, as plain text. An update that omits it keeps the stored value, and an empty
    * string removes it.
    */
-  description?: string | undefined;
+  description?:
+    | string
+    | undefined;
+  /**
+   * The SMBIOS UUID that the guest sees from its next start; absent or empty for meta.uid. An update
+   * that omits it keeps the stored value.
+   */
+  smbiosUuid?: string | undefined;
 }
 
 /** cloud-init data, in addition to the VM's name and addresses. */
@@ -596,6 +603,11 @@ export interface VirtualMachineDisk {
   bus: DiskBus;
   /** Whether the guest may only read it. */
   readOnly: boolean;
+  /**
+   * Sector size that the guest sees: 512 (the default) or 4096, which needs VIRTIO or SCSI. It must
+   * match the disk's partition table. An update that omits it keeps the stored value.
+   */
+  sectorSizeBytes?: number | undefined;
 }
 
 /** A volume made together with a VM. */
@@ -1726,6 +1738,7 @@ function createBaseVirtualMachineSpec(): VirtualMachineSpec {
     deletionProtection: undefined,
     displayName: undefined,
     description: undefined,
+    smbiosUuid: undefined,
   };
 }
 
@@ -1766,6 +1779,9 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     }
     if (message.description !== undefined) {
       writer.uint32(178).string(message.description);
+    }
+    if (message.smbiosUuid !== undefined) {
+      writer.uint32(186).string(message.smbiosUuid);
     }
     return writer;
   },
@@ -1879,6 +1895,14 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
             message.description = reader.string();
             continue;
           }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.smbiosUuid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1933,6 +1957,11 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
         ? globalThis.String(object.display_name)
         : undefined,
       description: isSet(object.description) ? globalThis.String(object.description) : undefined,
+      smbiosUuid: isSet(object.smbiosUuid)
+        ? globalThis.String(object.smbiosUuid)
+        : isSet(object.smbios_uuid)
+        ? globalThis.String(object.smbios_uuid)
+        : undefined,
     };
   },
 
@@ -1974,6 +2003,9 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     if (message.description !== undefined) {
       obj.description = message.description;
     }
+    if (message.smbiosUuid !== undefined) {
+      obj.smbiosUuid = message.smbiosUuid;
+    }
     return obj;
   },
 
@@ -2000,6 +2032,7 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     message.deletionProtection = object.deletionProtection ?? undefined;
     message.displayName = object.displayName ?? undefined;
     message.description = object.description ?? undefined;
+    message.smbiosUuid = object.smbiosUuid ?? undefined;
     return message;
   },
 };
@@ -2138,7 +2171,7 @@ export const CloudInit: MessageFns<CloudInit> = {
 };
 
 function createBaseVirtualMachineDisk(): VirtualMachineDisk {
-  return { name: "", source: undefined, bus: 0, readOnly: false };
+  return { name: "", source: undefined, bus: 0, readOnly: false, sectorSizeBytes: undefined };
 }
 
 export const VirtualMachineDisk: MessageFns<VirtualMachineDisk> = {
@@ -2159,6 +2192,9 @@ export const VirtualMachineDisk: MessageFns<VirtualMachineDisk> = {
     }
     if (message.readOnly !== false) {
       writer.uint32(40).bool(message.readOnly);
+    }
+    if (message.sectorSizeBytes !== undefined) {
+      writer.uint32(48).uint32(message.sectorSizeBytes);
     }
     return writer;
   },
@@ -2216,6 +2252,14 @@ export const VirtualMachineDisk: MessageFns<VirtualMachineDisk> = {
             message.readOnly = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.sectorSizeBytes = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2244,6 +2288,11 @@ export const VirtualMachineDisk: MessageFns<VirtualMachineDisk> = {
         : isSet(object.read_only)
         ? globalThis.Boolean(object.read_only)
         : false,
+      sectorSizeBytes: isSet(object.sectorSizeBytes)
+        ? globalThis.Number(object.sectorSizeBytes)
+        : isSet(object.sector_size_bytes)
+        ? globalThis.Number(object.sector_size_bytes)
+        : undefined,
     };
   },
 
@@ -2262,6 +2311,9 @@ export const VirtualMachineDisk: MessageFns<VirtualMachineDisk> = {
     }
     if (message.readOnly !== false) {
       obj.readOnly = message.readOnly;
+    }
+    if (message.sectorSizeBytes !== undefined) {
+      obj.sectorSizeBytes = Math.round(message.sectorSizeBytes);
     }
     return obj;
   },
@@ -2288,6 +2340,7 @@ export const VirtualMachineDisk: MessageFns<VirtualMachineDisk> = {
     }
     message.bus = object.bus ?? 0;
     message.readOnly = object.readOnly ?? false;
+    message.sectorSizeBytes = object.sectorSizeBytes ?? undefined;
     return message;
   },
 };

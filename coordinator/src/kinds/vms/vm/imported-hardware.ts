@@ -1,0 +1,51 @@
+/** Validates and completes the SMBIOS UUID and the sector sizes, which imported guests rely on. */
+import type { VirtualMachineDisk, VirtualMachineSpec } from '@keelson/shared/model'
+import { refuseField } from '../../common/rules.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
+
+/** Raises INVALID_ARGUMENT. */
+export function checkImportedHardware({ disks, smbiosUuid }: VirtualMachineSpec): void {
+  if (smbiosUuid && !UUID.test(smbiosUuid)) {
+    refuseField('spec.smbios_uuid', 'must be a UUID such as "5f1c3a52-7d0e-4b8a-9c47-2e6b1d9a0f33"')
+  }
+
+  for (const [index, { bus, sectorSizeBytes = 512 }] of disks.entries()) {
+    if (sectorSizeBytes === 512) continue
+
+    const path = `spec.disks[${index}].sector_size_bytes`
+    if (sectorSizeBytes !== 4096) refuseField(path, `${sectorSizeBytes} is neither 512 nor 4096`)
+    if (bus !== 'Virtio' && bus !== 'Scsi') {
+      refuseField(path, '4096-byte sectors need the virtio or SCSI bus')
+    }
+  }
+}
+
+/**
+ * Keeps omitted values, because older clients omit them in every update. A default is stored only
+ * in place of another value, so that the completed spec still resets that value if it is sent.
+ */
+export function withImportedHardware(
+  { smbiosUuid: asked, ...spec }: VirtualMachineSpec,
+  stored: VirtualMachineSpec | undefined,
+): VirtualMachineSpec {
+  const disks = spec.disks.map((disk) => withSectorSize(disk, stored))
+  if (!asked && stored?.smbiosUuid === undefined) return { ...spec, disks }
+
+  return { ...spec, disks, smbiosUuid: asked?.toLowerCase() ?? stored?.smbiosUuid ?? '' }
+}
+
+function withSectorSize(
+  { sectorSizeBytes: asked, ...disk }: VirtualMachineDisk,
+  stored: VirtualMachineSpec | undefined,
+): VirtualMachineDisk {
+  // The size goes with the data. A request need not name a volume that was created with the VM.
+  const volume = volumeOf(disk)
+  const before = stored?.disks.find((one) =>
+    volume ? volumeOf(one) === volume : one.name === disk.name,
+  )
+
+  const sectorSizeBytes = asked || before?.sectorSizeBytes || 512
+  return sectorSizeBytes === 512 && !before?.sectorSizeBytes ? disk : { ...disk, sectorSizeBytes }
+}
