@@ -30,6 +30,8 @@ export async function startReceivers() {
       if (password === SMTP_PASSWORD) done(null, { user: username })
       else done(new Error(`wrong password ${password}`))
     },
+    onMailFrom: (_, { hostNameAppearsAs }, done) =>
+      done(/^[\w-]+\.[\w.-]+$/.test(hostNameAppearsAs) ? null : new Error('EHLO needs a domain')),
     onRcptTo: ({ address }, _, done) =>
       done(address.startsWith('gone@') ? new Error('no such user') : null),
     async onData(stream, _, done) {

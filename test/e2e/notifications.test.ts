@@ -123,3 +123,25 @@ it('sends each receiver one message for a lost rack, and one when it is back', a
   expect(back.payload.data).toMatchObject({ opened: [], resolved: problems, ongoing: [] })
   expect(back.mail).toMatch(/^Subject: .* Resolved: 2 nodes are offline/m)
 })
+
+it('pages through PagerDuty, and changes the target to other formats', async () => {
+  const create = `notification-target create pager --url ${receivers.webhookUrl} --format pagerduty`
+  expect((await run(create)).stderr).toContain('needs --routing-key-file')
+
+  await writeFile(path('token'), '\ufeffhunter3 \r\n')
+  await keelson(`${create} --routing-key-file ${path('token')}`)
+
+  async function testAfter(flags: string) {
+    await keelson(`notification-target update pager ${flags}`)
+    await keelson('notification-target test pager')
+    return receivers.posts.splice(0)[0]!
+  }
+  expect((await testAfter('--no-warnings')).body).toContain('"routing_key":"hunter3"')
+
+  const ntfy = await testAfter(`--format ntfy --access-token-file ${path('token')}`)
+  expect(ntfy.headers.authorization).toBe('Bearer hunter3')
+
+  const generic = await testAfter('--format generic')
+  expect(JSON.parse(generic.body).type).toBe('cluster.test')
+  expect(JSON.stringify([generic, await keelson('audit list')])).not.toContain('hunter3')
+})

@@ -19,7 +19,7 @@ function offline(...nodes: string[]) {
 /** The test sets the problems of nodes. The host "hangs" never responds. */
 async function setUp(spec: object = {}) {
   const cluster = await startCluster({ nodeCount: 1 })
-  const world = { problems: [] as ReturnType<typeof offline>[], isDown: false }
+  const world = { problems: [] as ReturnType<typeof offline>[], isDown: false, retryAfterMs: 0 }
   const attempts: Delivery[] = []
   const received: Delivery['message'][] = []
   const notifier = startNotifier({
@@ -35,7 +35,8 @@ async function setUp(spec: object = {}) {
         await new Promise((_, reject) => signal.addEventListener('abort', reject))
       attempts.push(delivery)
       if (!world.isDown) received.push(delivery.message)
-      return { isDelivered: !world.isDown, error: world.isDown ? 'connection refused' : '' }
+      const { isDown, retryAfterMs } = world
+      return { isDelivered: !isDown, error: isDown ? 'connection refused' : '', retryAfterMs }
     },
     onError: (error) => cluster.problems.push(error.message),
   })
@@ -112,6 +113,43 @@ it('drops the oldest messages from a full queue, and says so', async () => {
   expect(received[0]!.droppedMessages).toBe(3)
 })
 
+it('reports the end of a problem even if that message is dropped', async () => {
+  const { cluster, received, setOffline, world } = await setUp()
+  world.problems = [{ ...offline('a'), reason: 'PoolFull' }]
+  await cluster.wait(10)
+
+  world.isDown = true
+  for (let index = 0; index < 22; index++) await setOffline([`n${index}`], 8)
+  world.isDown = false
+  await cluster.call('SetNotificationTargetSecrets', { name: 'ops', secretPath: '/corrected' })
+  await cluster.wait(5)
+
+  expect(received[1]).toMatchObject({
+    droppedMessages: 2,
+    changes: { resolved: [{ reason: 'PoolFull' }] },
+  })
+})
+
+it('waits for Retry-After across a leader change, for at most an hour or until an update', async () => {
+  const { attempts, cluster, setOffline, status, summaries, world } = await setUp()
+  Object.assign(world, { isDown: true, retryAfterMs: 60_000 })
+  await setOffline(['a'])
+  await cluster.failOver()
+  await cluster.wait(30)
+  expect(attempts).toHaveLength(1)
+
+  world.retryAfterMs = 86_400_000
+  await cluster.wait(35)
+  expect(attempts).toHaveLength(2)
+  expect(status().retryAt).toBeLessThanOrEqual(cluster.clock.now() + 3_600_000)
+
+  Object.assign(world, { isDown: false, retryAfterMs: 0 })
+  await cluster.call('SetNotificationTargetSecrets', { name: 'ops', secretPath: '/other' })
+  await cluster.wait(5)
+  expect(summaries()).toEqual(['a offline'])
+  expect(status().retryAt).toBeUndefined()
+})
+
 it('is not delayed by a receiver that hangs', async () => {
   const { create, setOffline, summaries } = await setUp()
   await create('hangs', { url: 'https://hangs.invalid', groupSeconds: 1 })
@@ -150,6 +188,8 @@ it('refuses invalid specs without quoting them', async () => {
     [{ url: 'ftp://hooks.invalid' }, 'spec.url: must be an http, https, smtp or smtps URL'],
     [{ url: 'https://me:hunter2@hooks.invalid' }, /^spec.url: must not contain credentials$/],
     [{ heartbeatSeconds: 1 }, 'spec.heartbeat_seconds'],
+    [{ format: 'NOTIFICATION_FORMAT_PAGERDUTY', heartbeatSeconds: 60 }, 'takes no heartbeats'],
+    [{ ...mail, format: 'NOTIFICATION_FORMAT_SLACK' }, 'spec.format'],
     [{ sender: mail.sender }, 'apply only to e-mail'],
     [{ ...mail, recipients: [] }, 'spec.recipients'],
     [{ ...mail, recipients: ['b@example.com\r\nBcc: c@example.com'] }, 'spec.recipients[0]'],

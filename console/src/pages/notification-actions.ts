@@ -1,5 +1,9 @@
 /** Forms that create, edit, test and delete notification targets. */
-import type { NotificationTarget, NotificationTargetSpec } from '@keelson/shared/model'
+import type {
+  NotificationFormat,
+  NotificationTarget,
+  NotificationTargetSpec,
+} from '@keelson/shared/model'
 import {
   callApi,
   createNotificationTarget,
@@ -20,6 +24,41 @@ import {
 import { cli, type Field, flagValue, type Values } from '../forms/index.ts'
 
 const isEmail = ({ url = '' }: Values): boolean => url.trim().startsWith('smtp')
+
+const SERVICES: Readonly<Record<NotificationFormat, string>> = {
+  Generic: 'Generic webhook',
+  Slack: 'Slack',
+  Discord: 'Discord',
+  Teams: 'Microsoft Teams',
+  Ntfy: 'ntfy',
+  Pagerduty: 'PagerDuty',
+}
+
+const ROUTING_KEY: Field = { name: 'routingKey', label: 'Integration key', kind: 'password' }
+const ACCESS_TOKEN: Field = {
+  name: 'accessToken',
+  label: 'Access token',
+  kind: 'password',
+  hint: 'Only for a protected topic',
+}
+
+function formatOf(values: Values): NotificationFormat {
+  return isEmail(values) || !values.format ? 'Generic' : (values.format as NotificationFormat)
+}
+
+/** Anyone who knows the path of a chat service's URL can post, and viewers can read the spec. */
+function splitUrl(values: Values): { readonly url: string; readonly secretPath: string } {
+  const url = values.url?.trim() ?? ''
+  const isChat = !['Generic', 'Pagerduty'].includes(formatOf(values))
+  const [, origin, secretPath] = /^(https?:\/\/[^/]+)(\/[^#]+)/.exec(url) ?? []
+
+  return isChat && origin && secretPath ? { url: origin, secretPath } : { url, secretPath: '' }
+}
+
+/** The kind of receiver. */
+export function describeService({ spec }: NotificationTarget): string {
+  return spec.sender ? 'E-mail' : SERVICES[spec.format ?? 'Generic']
+}
 
 /** What the target receives. */
 export function describeContent({ spec }: NotificationTarget): string {
@@ -70,6 +109,21 @@ function fieldsOf(current?: NotificationTarget): Field[] {
       hint: 'https://hooks.example.com/keelson, or smtp://mail.example.com for e-mail',
       errorPattern: /spec\.url/,
     },
+    {
+      name: 'format',
+      label: 'Service',
+      kind: 'choice',
+      initial: spec?.format ?? 'Generic',
+      options: Object.entries(SERVICES).map(([value, label]) => ({ value, label })),
+      hint: 'For a chat service, the path of the URL is stored as a secret',
+      when: (values) => !isEmail(values),
+    },
+    {
+      ...ROUTING_KEY,
+      required: spec?.format !== 'Pagerduty',
+      when: (values) => formatOf(values) === 'Pagerduty',
+    },
+    { ...ACCESS_TOKEN, when: (values) => formatOf(values) === 'Ntfy' },
     ...emailFields(spec),
     {
       name: 'urgentOnly',
@@ -99,9 +153,11 @@ function fieldsOf(current?: NotificationTarget): Field[] {
 }
 
 function specOf(values: Values): NotificationTargetSpec {
+  const format = formatOf(values)
   const email: Values = isEmail(values) ? values : {}
   return {
-    url: values.url?.trim() ?? '',
+    url: splitUrl(values).url,
+    ...(format !== 'Generic' && { format }),
     sender: email.sender?.trim() ?? '',
     recipients: email.recipients?.match(/[^\s,;]+/g) ?? [],
     username: email.username?.trim() ?? '',
@@ -139,8 +195,59 @@ const WEBHOOK_SECRETS: Field[] = [
   },
 ]
 
-/** Creates a target without secrets. */
-export const CREATE_TARGET: Action<Managed> = createAction(FORM)
+function secretsCommand(name: string, secrets: Values): string {
+  return cli('notification-target update', [name], {
+    'password-file': secrets.password && `${name}.password`,
+    'key-file': secrets.signingKey && `${name}.key`,
+    'url-file': secrets.secretPath && `${name}.url`,
+    'routing-key-file': secrets.routingKey && `${name}.routing-key`,
+    'access-token-file': secrets.accessToken && `${name}.token`,
+  })
+}
+
+/** The secrets that the form changes. A new URL does not get the secret path of the old one. */
+function secretsOf(values: Values, current?: NotificationTarget): Values {
+  const { secretPath, url } = splitUrl(values)
+  const isMoved = current !== undefined && current.spec.url !== url
+  const secrets: Record<string, string> = secretPath || isMoved ? { secretPath } : {}
+
+  for (const { name } of [ROUTING_KEY, ACCESS_TOKEN]) {
+    const value = values[name]?.trim()
+    if (value) secrets[name] = value
+  }
+  return secrets
+}
+
+/** Also stores the form's secrets. `currentOf` gives the target that is edited. */
+function withSecrets<Row extends Managed>(
+  action: Action<Row>,
+  currentOf?: (row: Row) => NotificationTarget,
+): Action<Row> {
+  const nameOf = (row: Row, { name = '' }: Values): string => currentOf?.(row).meta.name ?? name
+
+  return {
+    ...action,
+    async commandOf(row, values) {
+      const command = await action.commandOf!(row, values)
+      const secrets = secretsOf(values)
+      if (Object.keys(secrets).length === 0) return command
+
+      return `${command}\n${secretsCommand(nameOf(row, values), secrets)}`
+    },
+    async run(row, values, dryRun, context) {
+      const outcome = await action.run(row, values, dryRun, context)
+
+      const secrets = secretsOf(values, currentOf?.(row))
+      if (!dryRun && Object.keys(secrets).length > 0) {
+        await callApi(setNotificationTargetSecrets, { ...secrets, name: nameOf(row, values) })
+      }
+      return outcome
+    },
+  }
+}
+
+/** Creates a target. */
+export const CREATE_TARGET: Action<Managed> = withSecrets(createAction(FORM))
 
 /** The actions on a target. */
 export const TARGET_ACTIONS: readonly Action<NotificationTarget>[] = [
@@ -154,19 +261,14 @@ export const TARGET_ACTIONS: readonly Action<NotificationTarget>[] = [
       return 'gets a test message'
     },
   },
-  editAction(FORM),
+  withSecrets(editAction(FORM), (target) => target),
   {
     title: 'Set secrets',
     done: 'updated',
     method: 'SetNotificationTargetSecrets',
     isForOne: true,
     fieldsOf: ([target]) => (target?.spec.sender ? EMAIL_SECRETS : WEBHOOK_SECRETS),
-    commandOf: ({ meta: { name } }, { password, secretPath, signingKey }) =>
-      cli('notification-target update', [name], {
-        'password-file': password && `${name}.password`,
-        'key-file': signingKey && `${name}.key`,
-        'url-file': secretPath && `${name}.url`,
-      }),
+    commandOf: ({ meta }, values) => secretsCommand(meta.name, values),
     async run({ meta: { name } }, values, dryRun) {
       const entered = Object.fromEntries(Object.entries(values).filter(([, value]) => value))
       await callApi(setNotificationTargetSecrets, { ...entered, name, dryRun })

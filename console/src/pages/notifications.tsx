@@ -3,7 +3,12 @@ import type { NotificationTarget } from '@keelson/shared/model'
 import { getNotificationTarget, listNotificationTargets } from '@keelson/shared/web'
 import { ago } from '../format.ts'
 import type { StatusLabel } from '../status-labels.ts'
-import { CREATE_TARGET, describeContent, TARGET_ACTIONS } from './notification-actions.ts'
+import {
+  CREATE_TARGET,
+  describeContent,
+  describeService,
+  TARGET_ACTIONS,
+} from './notification-actions.ts'
 import { resourcePage } from './resource-list/index.ts'
 
 function stateOf({ status }: NotificationTarget): StatusLabel {
@@ -17,7 +22,7 @@ export const Notifications = resourcePage({
   title: 'Notifications',
   noun: 'notification target',
   command: 'notification-target',
-  about: 'A target gets an e-mail or a webhook request when a problem opens or ends.',
+  about: 'Get an e-mail, a chat message or a page when a problem opens or ends.',
   source: {
     method: listNotificationTargets,
     on: ['notification-target'],
@@ -27,6 +32,7 @@ export const Notifications = resourcePage({
   rowOf: ({ notificationTarget }) => notificationTarget,
   stateOf,
   properties: [
+    ['Service', describeService],
     ['Destination', ({ spec }) => spec.recipients.join(', ') || spec.url],
     ['Receives', describeContent],
     ['Last delivery', ({ status }) => (status.deliveredAt ? ago(status.deliveredAt) : 'never')],

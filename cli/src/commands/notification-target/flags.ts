@@ -2,13 +2,14 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import type { NotificationTargetSpec } from '@keelson/shared/api'
+import { NotificationFormat, type NotificationTargetSpec } from '@keelson/shared/api'
 import { errorChain } from '@keelson/shared/errors'
 import { parseDuration } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { readText } from '../../files/index.ts'
 import {
   type Arguments,
+  choice,
   type Invocation,
   optionalToggle,
   text,
@@ -18,6 +19,16 @@ import {
 
 const FILE = { complete: 'file' }
 const MAX_SECONDS = 86_400
+
+/** By the value of `--format`. */
+export const FORMATS = {
+  generic: undefined,
+  slack: NotificationFormat.NOTIFICATION_FORMAT_SLACK,
+  discord: NotificationFormat.NOTIFICATION_FORMAT_DISCORD,
+  teams: NotificationFormat.NOTIFICATION_FORMAT_TEAMS,
+  ntfy: NotificationFormat.NOTIFICATION_FORMAT_NTFY,
+  pagerduty: NotificationFormat.NOTIFICATION_FORMAT_PAGERDUTY,
+} as const
 
 function parseSeconds(value: string): number {
   const seconds = value === '0' ? 0 : Math.ceil(parseDuration(value) / 1_000)
@@ -29,6 +40,12 @@ function parseSeconds(value: string): number {
 export const targetFlags = {
   url: text('url', 'webhook URL, or a mail server as smtp://host:port or smtps://host:port'),
   urlFile: text('file', 'file with a webhook URL whose path or query is secret', FILE),
+  format: choice(
+    ['generic', 'slack', 'discord', 'teams', 'ntfy', 'pagerduty'],
+    'service behind the webhook (default: generic)',
+  ),
+  routingKeyFile: text('file', 'file with the PagerDuty integration key', FILE),
+  accessTokenFile: text('file', 'file with the ntfy access token', FILE),
   saveKey: text('file', 'generate a webhook signing key and write it to this new file', FILE),
   keyFile: text('file', 'read an existing webhook signing key from this file', FILE),
   from: text('address', 'sender of e-mail'),
@@ -56,6 +73,8 @@ export interface Secrets {
   readonly signingKey: string | undefined
   readonly password: string | undefined
   readonly secretPath: string | undefined
+  readonly routingKey: string | undefined
+  readonly accessToken: string | undefined
 }
 
 /** Applies the flags to a spec. A generated signing key still needs `saveSigningKey`. */
@@ -73,9 +92,28 @@ export async function readTarget(
     urgentOnly: flags.warnings === undefined ? base.urgentOnly : !flags.warnings,
     groupSeconds: flags.group ?? base.groupSeconds,
     heartbeatSeconds: flags.heartbeat ?? base.heartbeatSeconds,
+    format: flags.format ? FORMATS[flags.format] : base.format,
   }
-  const password = flags.passwordFile && (await readLine(flags.passwordFile))
-  return { spec, secrets: { signingKey: await readSigningKey(flags), password, secretPath } }
+
+  const { accessTokenFile, passwordFile, routingKeyFile } = flags
+  if (routingKeyFile && spec.format !== FORMATS.pagerduty) {
+    throw usageError('--routing-key-file needs --format pagerduty')
+  }
+  if (spec.format === FORMATS.pagerduty && base.format !== spec.format && !routingKeyFile) {
+    throw usageError('--format pagerduty needs --routing-key-file')
+  }
+  if (accessTokenFile && spec.format !== FORMATS.ntfy) {
+    throw usageError('--access-token-file needs --format ntfy')
+  }
+
+  const secrets = {
+    password: passwordFile && (await readLine(passwordFile)),
+    signingKey: await readSigningKey(flags),
+    secretPath,
+    routingKey: routingKeyFile && (await readLine(routingKeyFile)).trim(),
+    accessToken: accessTokenFile && (await readLine(accessTokenFile)).trim(),
+  }
+  return { spec, secrets }
 }
 
 async function readUrl({ url, urlFile }: Flags): Promise<{ url?: string; secretPath?: string }> {

@@ -2,6 +2,12 @@
 import type { NotificationTarget } from '@keelson/shared/api'
 import { count, timeAndAge, toneOf, yesNo } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
+import { FORMATS } from './flags.ts'
+
+function formatOf({ spec }: NotificationTarget): string {
+  if (spec?.sender) return 'e-mail'
+  return Object.entries(FORMATS).find(([, value]) => value === spec?.format)?.[0] ?? ''
+}
 
 function stateOf({ status }: NotificationTarget): string {
   if (status?.error) return 'Failed'
@@ -21,6 +27,7 @@ export const notificationTargetKind: Kind<NotificationTarget> = {
   columns: (nowMs) => [
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
     { title: 'URL', cell: ({ spec }) => spec?.url ?? '' },
+    { title: 'FORMAT', cell: formatOf, wide: true },
     { title: 'RECEIVES', cell: contentOf },
     { title: 'STATE', cell: stateOf, tone: toneOf },
     { title: 'QUEUED', cell: ({ status }) => count(status?.queued) },
@@ -32,6 +39,7 @@ export const notificationTargetKind: Kind<NotificationTarget> = {
     to.fields([
       ...identityFields(meta),
       ['URL', spec?.url ?? ''],
+      ['Format', formatOf(target)],
       ['From', spec?.sender ?? ''],
       ['To', spec?.recipients.join(', ') ?? ''],
       ['SMTP user', spec?.username ?? ''],
@@ -41,6 +49,7 @@ export const notificationTargetKind: Kind<NotificationTarget> = {
       ['State', stateOf(target), toneOf(stateOf(target))],
       ['Error', status?.error ?? ''],
       ['Last delivery', timeAndAge(status?.deliveredAt, nowMs)],
+      ['Retry after', status?.retryAt?.toISOString() ?? ''],
       ['Queued', count(status?.queued)],
       ['Dropped', count(status?.dropped)],
       ...lifeFields(meta, nowMs),

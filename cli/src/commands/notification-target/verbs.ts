@@ -38,7 +38,7 @@ async function setSecretsAndPrint(session: Session, name: string, secrets: Secre
 /** `notification-target create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'send notifications to a webhook or by e-mail',
+  summary: 'send notifications by e-mail, or to a chat service, pager or webhook',
   description:
     'The target is notified when a problem of "cluster status" opens or ends, and of failovers ' +
     'and failed backups. Webhook requests are signed if you pass --save-key or --key-file.',
@@ -47,6 +47,7 @@ export const create = defineVerb({
   examples: [
     'notification-target create ops --url smtp://mail.example.com --from keelson@example.com --to ops@example.com',
     'notification-target create pager --url https://hooks.example.com/keelson --save-key pager.key --no-warnings',
+    'notification-target create chat --format slack --url-file slack.url',
     'notification-target create monitor --url-file ping.url --heartbeat 1m',
   ],
   async run({ args: { name }, flags, session }) {

@@ -48,6 +48,8 @@ async function deliverNext(deps: DeliveryDeps, name: string, signal: AbortSignal
   const leader = deps.leader()
   const target = leader?.pipeline.state.table('notificationTarget').get(name)
   if (!leader || !target) return
+  if (deps.clock.now() < (target.status.retryAt ?? 0)) return
+
   const { admission, pipeline } = leader
   const { messages } = pipeline.state.table('notificationQueue').get(name)!
   const message = messages[0] ?? dueHeartbeat(deps, target)

@@ -11,6 +11,14 @@ export interface Delivery {
   readonly message: Notification
 }
 
+/** An HTTP POST to a webhook. The content type is JSON unless `headers` has another. */
+export interface WebhookRequest {
+  readonly body: string
+  readonly headers?: Readonly<Record<string, string>>
+  /** Appended to the URL's query. */
+  readonly query?: string
+}
+
 /** Makes one attempt. */
 export type Send = (delivery: Delivery, signal: AbortSignal) => Promise<DeliveryResult>
 

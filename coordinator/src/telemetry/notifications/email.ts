@@ -1,4 +1,5 @@
 /** Sends a notification as a plain-text e-mail. */
+import os from 'node:os'
 import { trustedCas } from '@keelson/shared/download'
 import type { DeliveryResult } from '../../kinds/index.ts'
 import type { Delivery } from './delivery.ts'
@@ -16,6 +17,7 @@ export async function sendEmail(
   const { hostname, port, protocol } = new URL(spec.url)
   const secure = protocol === 'smtps:'
   const transport = createTransport({
+    name: greetingName(os.hostname(), spec.sender),
     host: hostname.replace(/^\[|\]$/g, ''),
     port: Number(port) || (secure ? SUBMISSION_TLS_PORT : SUBMISSION_PORT),
     secure,
@@ -38,4 +40,12 @@ export async function sendEmail(
   })
   const error = rejected.length > 0 ? `the mail server refused ${rejected.join(', ')}` : ''
   return { isDelivered: true, error }
+}
+
+/** The name for EHLO. Some relays refuse one that is not a public domain name. */
+export function greetingName(hostname: string, sender: string): string {
+  const isQualified = /^([a-z\d-]+\.)+[a-z][a-z\d-]*$/i.test(hostname)
+  const isLocal = /\.(arpa|home|internal|lan|local|localdomain|localhost)$/i.test(hostname)
+
+  return isQualified && !isLocal ? hostname : sender.split('@')[1]!
 }

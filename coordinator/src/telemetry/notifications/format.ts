@@ -12,7 +12,7 @@ const MAX_TITLE_LENGTH = 160
 
 const isoTime = (time: number): string => new Date(time).toISOString()
 /** Tenants and nodes supply some of the text, which must not start a line of its own. */
-const singleLine = (text: string): string => text.replace(/[\p{Cc}\s]+/gu, ' ')
+export const singleLine = (text: string): string => text.replace(/[\p{Cc}\s]+/gu, ' ')
 
 /** One line that names the cluster and the most important change. */
 export function formatTitle({ changes, type }: Notification, clusterId: string): string {
@@ -33,11 +33,16 @@ function headlines({ events, opened, resolved }: ClusterChanges): string[] {
 
 /** The body of an e-mail. */
 export function formatText(message: Notification, clusterId: string): string {
+  return `${formatTitle(message, clusterId)}\n\n${formatDetails(message, clusterId)}\n`
+}
+
+/** The text below the title. */
+export function formatDetails(message: Notification, clusterId: string): string {
   const { changes, droppedMessages, time } = message
-  const paragraphs = [formatTitle(message, clusterId), ...(changes ? sections(changes) : [])]
+  const paragraphs = changes ? sections(changes) : []
   if (droppedMessages)
     paragraphs.push(`${plural(droppedMessages, 'earlier message')} could not be delivered.`)
-  return `${paragraphs.join('\n\n')}\n\nCluster ${clusterId} at ${isoTime(time)}\n`
+  return [...paragraphs, `Cluster ${clusterId} at ${isoTime(time)}`].join('\n\n')
 }
 
 function sections({ events, omittedEvents, ongoing, opened, resolved }: ClusterChanges): string[] {
@@ -54,7 +59,8 @@ function section(heading: string, items: readonly string[]): string[] {
   return items.length > 0 ? [`${heading}:\n${items.join('\n')}`] : []
 }
 
-function problemItem({ cause, consequences }: RootCause<Finding>): string {
+/** A problem with its consequences and remedy, as a list item. */
+export function problemItem({ cause, consequences }: RootCause<Finding>): string {
   const { command, count, effect, subjects, summary } = cause
   const names = count > subjects.length ? [...subjects, '…'] : subjects
 
@@ -71,7 +77,8 @@ function summaryItem({ cause, consequences }: RootCause<Finding>): string {
   return item(cause.summary, ...consequences.map(({ summary }) => summary))
 }
 
-function eventItem({ message, reason, subject, time }: Event): string {
+/** An event as a list item. */
+export function eventItem({ message, reason, subject, time }: Event): string {
   return item(`${isoTime(time)} ${reason}: ${subject}`, message)
 }
 
@@ -96,4 +103,16 @@ export function formatPayload(message: Notification, clusterId: string): string 
   return JSON.stringify(payload, (key, value) =>
     key === 'since' || key === 'time' ? isoTime(value) : value,
   )
+}
+
+/** Cuts a text to a size in UTF-8, between lines if possible, and says where to find the rest. */
+export function truncate(text: string, maxBytes: number): string {
+  if (Buffer.byteLength(text) <= maxBytes) return text
+
+  const ending = '\n… For the rest, run: keelson cluster status'
+  const space = new Uint8Array(maxBytes - Buffer.byteLength(ending))
+  const { read } = new TextEncoder().encodeInto(text, space)
+  const lineEnd = text.lastIndexOf('\n', read)
+
+  return text.slice(0, lineEnd > read / 2 ? lineEnd : read) + ending
 }

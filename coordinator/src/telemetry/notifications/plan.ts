@@ -55,7 +55,8 @@ export function planNotification(observed: Observation): NotificationPlan {
   const { cursor, now, spec } = observed
   const isWanted = ({ urgency }: Finding): boolean => !spec.urgentOnly || urgency === 'Now'
   const findings = observed.findings.filter(isWanted)
-  const reported = cursor.findings.filter(isWanted)
+  // A PagerDuty alert would stay open if its problem were merely no longer mentioned.
+  const reported = spec.format === 'Pagerduty' ? cursor.findings : cursor.findings.filter(isWanted)
   const events = observed.events.filter(({ reason }) => REPORTED_EVENTS.has(reason))
   const fingerprint = fingerprintOf(findings, events)
   const burst = nextBurst(observed.burst, fingerprint, fingerprintOf(reported, []), now)

@@ -5,6 +5,8 @@ import { sendEmail } from './email.ts'
 import { sendWebhook } from './webhook.ts'
 
 const TIMEOUT_MS = 20_000
+/** PagerDuty takes a request for each alert. */
+const PAGERDUTY_TIMEOUT_MS = 120_000
 
 /** Raises only if `signal` aborts. Other errors are in the result, without the secrets. */
 export async function sendNotification(
@@ -12,13 +14,15 @@ export async function sendNotification(
   signal: AbortSignal,
 ): Promise<DeliveryResult> {
   const send = isEmailTarget(delivery.spec) ? sendEmail : sendWebhook
-  const timeout = AbortSignal.timeout(TIMEOUT_MS)
+  const isSeries = delivery.spec.format === 'Pagerduty' && delivery.message.changes !== undefined
+  const timeoutMs = isSeries ? PAGERDUTY_TIMEOUT_MS : TIMEOUT_MS
+  const timeout = AbortSignal.timeout(timeoutMs)
   try {
     return await send(delivery, AbortSignal.any([signal, timeout]))
   } catch (error) {
     signal.throwIfAborted()
     const cause = timeout.aborted
-      ? `no response within ${TIMEOUT_MS / 1_000} s`
+      ? `no response within ${timeoutMs / 1_000} s`
       : describeError(error as NodeJS.ErrnoException)
     return { isDelivered: false, error: cause }
   }

@@ -34,7 +34,17 @@ export function admitNotificationSpec(spec: NotificationTargetSpec): Notificatio
       'spec.heartbeat_seconds',
       `must be ${MIN_HEARTBEAT_SECONDS} to ${MAX_HEARTBEAT_SECONDS}, or 0 for no heartbeat`,
     )
-  return { ...spec, groupSeconds: groupSeconds || DEFAULT_GROUP_SECONDS }
+
+  // The default format is stored as an absent field, so that both ways to write it are one spec.
+  const { format = 'Generic', ...others } = spec
+  const admitted = { ...others, groupSeconds: groupSeconds || DEFAULT_GROUP_SECONDS }
+  if (format === 'Generic') return admitted
+
+  if (isEmailTarget(spec)) refuseField('spec.format', 'applies only to an http or https URL')
+  if (format === 'Pagerduty' && heartbeatSeconds > 0) {
+    refuseField('spec.heartbeat_seconds', 'PagerDuty takes no heartbeats; use an uptime monitor')
+  }
+  return { ...admitted, format }
 }
 
 function checkEmail(spec: NotificationTargetSpec, url: URL): void {
@@ -52,7 +62,8 @@ function checkEmail(spec: NotificationTargetSpec, url: URL): void {
 }
 
 /** Raises INVALID_ARGUMENT. */
-export function checkSecrets({ password = '', secretPath, signingKey }: NotificationSecrets): void {
+export function checkSecrets(secrets: NotificationSecrets): void {
+  const { accessToken = '', password = '', routingKey = '', secretPath, signingKey } = secrets
   const isKey = (key: string): boolean =>
     /^whsec_(?=.{32,88}$)([a-zA-Z\d+/]{4})+([a-zA-Z\d+/]{2}==|[a-zA-Z\d+/]{3}=)?$/.test(key)
   if (signingKey && !isKey(signingKey))
@@ -60,6 +71,12 @@ export function checkSecrets({ password = '', secretPath, signingKey }: Notifica
   if (secretPath && !/^\/[!-~]{0,2047}$/.test(secretPath))
     refuseField('secret_path', 'must start with "/" and have at most 2048 URL characters')
   checkSingleLine('password', password)
+  checkToken('routing_key', routingKey)
+  checkToken('access_token', accessToken)
+}
+
+function checkToken(path: string, token: string): void {
+  if (!/^[\w.~+/=-]*$/.test(token)) refuseField(path, 'must be one word, without spaces or quotes')
 }
 
 function checkAddress(path: string, address: string): void {

@@ -1,11 +1,13 @@
 /** Adds messages to a target's bounded queue, and removes them once they are delivered. */
-import { eventMessage, sameData } from '@keelson/shared/model'
+import { eventMessage, type NotificationTarget, sameData } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import type { Notification } from './records.ts'
 
 const MAX_MESSAGES = 20
 const MAX_QUEUE_BYTES = 256 * 1_024
+/** A wrong Retry-After must not silence a target for days. */
+const MAX_RETRY_DELAY_MS = 3_600_000
 
 /** Moves the cursor and queues the message in one transaction, so that no change is missed. */
 export function decideQueueNotification(
@@ -25,12 +27,33 @@ export function decideQueueNotification(
   return draft.decision({ name })
 }
 
-/** Drops the oldest messages, and counts them in the first that remains. */
+/** Drops the oldest messages. */
 function withinLimits(messages: readonly Notification[]): readonly Notification[] {
   const [oldest, next, ...rest] = messages
   const sizeBytes = Buffer.byteLength(JSON.stringify(messages))
   if (!next || (messages.length <= MAX_MESSAGES && sizeBytes <= MAX_QUEUE_BYTES)) return messages
-  return withinLimits([{ ...next, droppedMessages: (oldest!.droppedMessages ?? 0) + 1 }, ...rest])
+  return withinLimits([afterDropping(oldest!, next), ...rest])
+}
+
+/** Carries the resolved problems forward, or their alerts would stay open in a paging service. */
+function afterDropping(dropped: Notification, next: Notification): Notification {
+  const changes = next.changes!
+  const mentioned = [...changes.opened, ...changes.ongoing, ...changes.resolved]
+  const carried = dropped.changes!.resolved.filter(
+    ({ reason }) => !mentioned.some((finding) => finding.reason === reason),
+  )
+
+  return {
+    ...next,
+    changes: { ...changes, resolved: [...changes.resolved, ...carried] },
+    droppedMessages: (dropped.droppedMessages ?? 0) + 1,
+  }
+}
+
+/** The target without the delay that its receiver has asked for. */
+export function withoutRetryDelay(target: NotificationTarget): NotificationTarget {
+  const { retryAt: _, ...status } = target.status
+  return { ...target, status }
 }
 
 /** Records a delivery attempt. A repeated error writes nothing. */
@@ -45,8 +68,17 @@ export function decideReportDelivery(
   const messages = queue.messages.filter(({ id }) => !result.isDelivered || id !== messageId)
   if (messages.length < queue.messages.length)
     draft.put('notificationQueue', name, { ...queue, messages })
-  const status = { ...target.status, error: eventMessage(result.error), queued: messages.length }
+
+  const status = {
+    ...withoutRetryDelay(target).status,
+    error: eventMessage(result.error),
+    queued: messages.length,
+  }
   if (result.isDelivered) status.deliveredAt = stamp.now
+  if (result.retryAfterMs) {
+    status.retryAt = stamp.now + Math.min(result.retryAfterMs, MAX_RETRY_DELAY_MS)
+  }
+
   if (!sameData(status, target.status)) draft.put('notificationTarget', name, { ...target, status })
   return draft.decision({ name })
 }

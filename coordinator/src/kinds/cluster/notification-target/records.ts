@@ -14,6 +14,8 @@ export interface NotificationSecrets {
   readonly signingKey?: string | undefined
   readonly password?: string | undefined
   readonly secretPath?: string | undefined
+  readonly routingKey?: string | undefined
+  readonly accessToken?: string | undefined
 }
 
 /** What changed since the previous message. */
@@ -53,4 +55,6 @@ export interface NotificationQueue {
 export interface DeliveryResult {
   readonly isDelivered: boolean
   readonly error: string
+  /** How long the receiver wants no further attempt. */
+  readonly retryAfterMs?: number | undefined
 }

@@ -5,6 +5,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { checkSecrets } from './admit.ts'
+import { withoutRetryDelay } from './queue.ts'
 import type { NotificationQueue } from './records.ts'
 
 const NOUN = 'notification-target'
@@ -45,7 +46,7 @@ export function decideUpdateTarget(
   state: StateView,
   { expectedResourceVersion, name, spec, stamp }: CommandOf<'UpdateNotificationTarget'>,
 ): Decision {
-  const { meta, spec: stored, status } = findNotificationTarget(state, name)
+  const { meta, spec: stored, status } = withoutRetryDelay(findNotificationTarget(state, name))
   checkVersion(NOUN, name, meta, expectedResourceVersion)
   const draft = createDraft(state, stamp)
   if (sameData(spec, stored)) return draft.decision({ name })
@@ -67,12 +68,14 @@ export function decideSetSecrets(
 ): Decision {
   const { name, stamp } = command
   checkSecrets(command)
-  const target = findNotificationTarget(state, name)
+  const target = withoutRetryDelay(findNotificationTarget(state, name))
   const stored = state.table('notificationSecret').get(name)
   const secrets = {
     signingKey: command.signingKey ?? stored?.signingKey ?? '',
     password: command.password ?? stored?.password ?? '',
     secretPath: command.secretPath ?? stored?.secretPath ?? '',
+    routingKey: command.routingKey ?? stored?.routingKey ?? '',
+    accessToken: command.accessToken ?? stored?.accessToken ?? '',
   }
   const draft = createDraft(state, stamp)
   const status = { ...target.status, signed: secrets.signingKey !== '' }
