@@ -16,13 +16,15 @@ const CHOICES = {
   label: ['a', 'b', 'c'],
   domain: ['a.example', 'b.example'],
   vcpus: [1, 2],
+  memory: ['1GiB', '1G', '2048M'],
+  notes: ['', 'Orders', 'Büro 1.10'],
   root_gib: [3, 4, 5],
   spare_name: ['spare', 'renamed', 'Invalid'],
   spare_gib: [1, 2, 3],
   spare_replicas: [1, 2],
   is_protected: [false, true],
   is_kept: [true, false],
-  computed: ['none', 'spare_name', 'spare_replicas', 'vcpus', 'label'],
+  computed: ['none', 'spare_name', 'spare_replicas', 'vcpus', 'label', 'notes'],
 }
 const VM = 'keelson_virtual_machine.db'
 const SPARE = 'keelson_volume.spare'
@@ -101,6 +103,15 @@ it.each<[string, Variables, string?]>([
 
 it("keeps a VM's address known through an update", async () => {
   expect(await attempt({ label: 'b', vcpus: 2, computed: 'vcpus' })).toBe('')
+})
+
+it('sets and removes a description and display name', async () => {
+  for (const notes of ['Orders', '']) {
+    expect(await attempt({ notes, memory: '1G' })).toBe('')
+
+    const { description = '', displayName = '' } = (await cluster.show('vm', 'shop/db')).spec
+    expect([description, displayName]).toEqual([notes, notes])
+  }
 })
 
 it('holds for random changes', async () => {

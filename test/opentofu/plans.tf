@@ -46,7 +46,7 @@ resource "keelson_virtual_machine" "db" {
   name    = "db"
   tenant  = local.tenant
   labels  = { release = local.value.label }
-  compute = { vcpus = local.value.vcpus, memory_bytes = "1GiB" }
+  compute = { vcpus = local.value.vcpus, memory_bytes = local.v.memory }
   disks = [
     {
       name       = "root"
@@ -55,6 +55,9 @@ resource "keelson_virtual_machine" "db" {
     { name = "data", new_volume = { keep = local.v.is_kept, spec = { size_bytes = "1GiB" } } },
   ]
   interfaces = [{ name = "eth0", network = keelson_network.lan.id }]
+
+  display_name = local.value.notes
+  description  = local.value.notes == "" ? null : local.value.notes
 }
 
 resource "terraform_data" "provisioning" {

@@ -142,13 +142,33 @@ it('sends and rotates a secret without storing or printing it', async () => {
   await using webhook = await startWebhook()
   for (const version of [1, 2]) {
     const secret = `secret_path_wo = "/hunter${version}"\nsecrets_wo_version = ${version}`
-    await write(resource('notification_target', 'chat', `url = "${webhook.url}"`, secret))
+    await write(
+      resource('notification_target', 'chat', `url = "${webhook.url}"`, 'format = "slack"', secret),
+    )
     expect((await tofu.ok('apply')) + (await tofu.state())).not.toContain('hunter')
     await cluster.ok('notification-target test chat')
     expect(webhook.paths.at(-1)).toBe(`/hunter${version}`)
   }
   await tofu.expectNoChanges()
   await tofu.ok('destroy')
+})
+
+it('keeps an omitted SMBIOS UUID and sector size, and resets them on request', async () => {
+  const uuid = crypto.randomUUID()
+
+  async function applied(vm: string, disk: string): Promise<unknown[]> {
+    const disks = `disks = [{ name = "root", new_volume = { spec = { size_bytes = "1GiB" } }, ${disk} }]`
+    await write(resource('virtual_machine', 'moved', SMALL, disks, vm))
+    await tofu.ok('apply')
+    await tofu.expectNoChanges()
+
+    const { spec } = await cluster.show('vm', 'moved')
+    return [spec.smbiosUuid, spec.disks[0].sectorSizeBytes]
+  }
+
+  await applied(`smbios_uuid = "${uuid.toUpperCase()}"`, 'sector_size_bytes = 4096')
+  expect(await applied('', 'bus = "scsi"')).toEqual([uuid, 4096])
+  expect(await applied('smbios_uuid = ""', 'sector_size_bytes = 512')).toEqual(['', 512])
 })
 
 it('generates a configuration that matches an existing VM', async () => {

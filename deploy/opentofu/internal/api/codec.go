@@ -114,6 +114,8 @@ func textJSON(field Field, text string) (any, error) {
 	switch {
 	case field.Enum() != nil:
 		return parseEnum(field.Enum(), text)
+	case IsSize(field) && field.Parent().Name() == "ComputeDemand":
+		return parseMemory(text)
 	case IsSize(field):
 		return parseSize(text)
 	case field.Message() != nil && field.Message().FullName() == structName:

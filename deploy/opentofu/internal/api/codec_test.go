@@ -35,3 +35,17 @@ func TestEncodeNormalizesOrExplains(t *testing.T) {
 		}
 	}
 }
+
+func TestMemoryUnitsAreBinary(t *testing.T) {
+	for text, want := range map[string]string{
+		"4G":     "4294967296",
+		"4 gb":   "4294967296",
+		"4096M":  "4294967296",
+		"1.5GiB": "1610612736",
+		"16384M": "16384000000",
+	} {
+		if got, err := parseMemory(text); got != want {
+			t.Errorf("%s: got %q and %v, want %q", text, got, err, want)
+		}
+	}
+}

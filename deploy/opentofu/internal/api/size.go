@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -40,6 +41,21 @@ func parseSize(text string) (string, error) {
 		return "", fmt.Errorf("%q is not a whole number of bytes", text)
 	}
 	return size.RatString(), nil
+}
+
+var memoryPattern = regexp.MustCompile(`^([\d.]+) ?([KMGTP])I?B?$`)
+
+// parseMemory reads "4G", "4GB" and "4096M" as 4 GiB, as QEMU and the CLI do. A decimal size that
+// is a whole number of MiB has always been valid, so it keeps its meaning.
+func parseMemory(text string) (string, error) {
+	size, err := parseSize(text)
+	bytes, _ := strconv.ParseUint(size, 10, 64)
+	match := memoryPattern.FindStringSubmatch(strings.ToUpper(text))
+
+	if match == nil || (err == nil && bytes%(1<<20) == 0) {
+		return size, err
+	}
+	return parseSize(match[1] + match[2] + "iB")
 }
 
 // FormatSize uses the largest binary unit that is exact.

@@ -63,6 +63,8 @@ func stickyValue(field api.Field, written, stored any) any {
 		return stored
 	case written == nil && emptyByDefault.of(field):
 		return api.Object{}
+	case written == nil && stored != nil && clearedByEmpty.of(field):
+		return ""
 	case written == nil || !api.IsObject(field):
 		return written
 	case !field.IsList():

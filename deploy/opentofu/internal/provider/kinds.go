@@ -108,23 +108,29 @@ const (
 	createOnly
 	// The API requires the message, so omitting it sends an empty one.
 	emptyByDefault
+	// The API keeps an omitted text, so removing the argument sends an empty one.
+	clearedByEmpty
 )
 
 // traits is keyed by message and field. "*" stands for the fields that are not listed.
 var traits = map[string]map[string]trait{
-	"CloudInit":       {"install_guest_agent": sticky, "login_user": sticky, "ssh_keys": sticky},
-	"ComputeDemand":   {"cpu_model": sticky, "memory_bytes": sticky, "vcpus": sticky},
-	"FloatingIpSpec":  {"address": sticky},
-	"ImageSpec":       {"max_size_bytes": sticky},
-	"NewVolume":       {"name": sticky},
-	"NodeSpec":        {"*": sticky},
-	"StoragePoolSpec": {"*": sticky, "cordoned": createOnly, "wipe": createOnly},
-	"TenantSpec":      {"quota": emptyByDefault},
+	"CloudInit":          {"install_guest_agent": sticky, "login_user": sticky, "ssh_keys": sticky},
+	"ComputeDemand":      {"cpu_model": sticky, "memory_bytes": sticky, "vcpus": sticky},
+	"FloatingIpSpec":     {"address": sticky},
+	"ImageSpec":          {"max_size_bytes": sticky},
+	"NewVolume":          {"name": sticky},
+	"NodeSpec":           {"*": sticky},
+	"StoragePoolSpec":    {"*": sticky, "cordoned": createOnly, "wipe": createOnly},
+	"TenantSpec":         {"quota": emptyByDefault},
+	"VirtualMachineDisk": {"sector_size_bytes": sticky},
 	"VirtualMachineSpec": {
 		"cloud_init":          sticky,
 		"compute":             sticky,
 		"deletion_protection": sticky,
+		"description":         clearedByEmpty,
+		"display_name":        clearedByEmpty,
 		"interfaces":          sticky,
+		"smbios_uuid":         sticky,
 	},
 	"VolumeSpec": {"*": sticky},
 }
