@@ -169,3 +169,22 @@ it('does not finish if the source VM was started, and deletes the partial VM on 
   await ok('vm delete started')
   await expect.poll(() => ok('volume list -o name')).not.toContain('started')
 })
+
+it('refuses a VM that cannot boot, and keeps the UUID and sector size if told to import it', async () => {
+  const smbiosUuid = crypto.randomUUID()
+  pve.write('hook', '')
+  pve.write(
+    '300.conf',
+    `memory: 64\nboot: order=hostpci0\nhostpci0: 04:00\nsmbios1: uuid=${smbiosUuid}
+    virtio0: ${pve.path(ODD_NAME)}\nargs: -set device.virtio0.logical_block_size=4096`,
+  )
+  const line = 'vm import desk --source 300'
+
+  const { code, stdout } = await run(`${line} --dry-run`)
+  expect(stdout).toMatch(/Cannot boot:?\s+it boots from the passed-through device hostpci0/)
+  expect(code).toBe(6)
+  expect(await ok(`${line} --allow-unbootable --new-uuid --dry-run`)).not.toContain(smbiosUuid)
+
+  const { virtualMachine } = JSON.parse(await ok(`${line} --allow-unbootable -o json`))
+  expect(virtualMachine.spec).toMatchObject({ smbiosUuid, disks: [{ sectorSizeBytes: 4096 }] })
+})

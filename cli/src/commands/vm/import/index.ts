@@ -23,8 +23,9 @@ export const importVms = defineVerb({
   summary: 'import VMs from Proxmox, libvirt or an OVA file',
   description:
     'Creates a stopped VM with the CPUs, memory, firmware, disks, CDs and boot order of the ' +
-    'source, and lists what it leaves out. A VM on a server must be shut down, and is only ' +
-    'read; it also keeps its disk buses, MAC addresses, UEFI variables and TPM state. For an ' +
+    'source, and lists what it leaves out. A VM that cannot boot is refused. ' +
+    'A VM on a server must be shut down, and is only read; it also keeps its SMBIOS UUID, ' +
+    'sector sizes, disk buses, MAC addresses, UEFI variables and TPM state. For an ' +
     'OVA, give one --network for each interface. Repeat the command to resume an interrupted import.',
   args: { name: optionalArgument('name of the new VM; omit it with --all') },
   flags: importFlags,

@@ -70,7 +70,6 @@ function unsupportedSettings(system: XmlElement, devices: readonly Device[]): re
   const names = Object.keys(FEATURES)
     .filter((key) => settings.get(key) === 'true')
     .map((key) => FEATURES[key]!)
-  if (settings.has('uuid')) names.push('BIOS UUID')
   if (bootsFromNetwork(system)) names.push('network boot')
   for (const { item, kind } of devices) {
     const cores = Number(field(item, 'CoresPerSocket'))

@@ -6,7 +6,9 @@ import { afterAll, expect, it } from 'vitest'
 import { readChunk } from '../../image/upload.ts'
 import { descriptor, item, packOva } from './fixture.ts'
 import { type Ova, type OvaChoices, readOva } from './ova.ts'
+import { checkOvaBoot } from './ova-boot.ts'
 import { parseOvf } from './ovf.ts'
+import type { ImportFlags } from './spec.ts'
 
 const MIB = 2 ** 20
 const OVF = descriptor(32)
@@ -37,6 +39,7 @@ it('reads the hardware, with the disks in the order of their addresses', () => {
     memoryBytes: 128 * MIB,
     firmware: 'bios',
     isWindows: false,
+    lacksAhci: false,
     hasTpm: false,
     disks: [
       { address: 'scsi0:0', isCd: false, capacityBytes: 32 * MIB, href: 'disk.vmdk' },
@@ -58,6 +61,11 @@ it.each([
   [{ firmware: 'uefi-secure-boot' }, descriptor(32, EFI + SECURE)],
   [{ firmware: 'uefi' }, descriptor(32, '<vbox:Machine><Firmware type="EFI"/></vbox:Machine>')],
   [{ isWindows: true }, OVF.replace('debian12', 'windows2019srv')],
+  [{ lacksAhci: true }, OVF.replace('debian12', 'winNetStandard')],
+  [
+    { smbiosUuid: '33221100-5544-7766-8899-aabbccddeeff' },
+    descriptor(32, '<Config key="uuid" value="00112233-4455-6677-8899-AABBCCDDEEFF"/>'),
+  ],
   [{ isWindows: false }, OVF.replace('debian12', 'darwin19')],
   [{ memoryBytes: 128 * MIB }, OVF.replace('>byte * 2^20<', '>MegaBytes<')],
   [{ vcpus: 8 }, descriptor(32, OPTIONS + cpus('s', 2) + cpus('m l', 8))],
@@ -184,4 +192,20 @@ it.each([
   ['is larger than 2 MiB', OVF + ' '.repeat(2 * MIB)],
 ])('refuses a descriptor: %s', async (message, xml) => {
   await expect(firstDisk(pack({ 'vm.ovf': xml }))).rejects.toThrow(message)
+})
+
+it.each([
+  ['cannotBoot', 'no disk or CD has any data', OVF.replace('ovf:fileRef="file1"', '')],
+  ['cannotBoot', 'AHCI', OVF.replace('debian12', 'winXPPro')],
+  ['bootRisks', 'virtio_blk', OVF],
+])('%s: %s', async (list, text, xml) => {
+  await using file = await open(pack({ 'vm.ovf': xml }))
+  const { size: sizeBytes } = await file.stat()
+  const ova = await readOva({ name: 'vm.ova', file, startBytes: 0, sizeBytes })
+
+  expect(checkOvaBoot(ova, {} as ImportFlags)).toEqual({
+    cannotBoot: [],
+    bootRisks: [],
+    [list]: [expect.stringContaining(text)],
+  })
 })

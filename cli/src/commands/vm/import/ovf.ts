@@ -31,6 +31,9 @@ export interface OvfSystem {
   readonly memoryBytes: number
   readonly firmware: 'bios' | 'uefi' | 'uefi-secure-boot'
   readonly isWindows: boolean
+  /** Windows before Vista has no AHCI driver. */
+  readonly lacksAhci: boolean
+  readonly smbiosUuid: string | undefined
   readonly hasTpm: boolean
   /** In boot order. */
   readonly disks: readonly OvfDisk[]
@@ -41,6 +44,9 @@ export interface OvfSystem {
   /** Warnings about what the import leaves out. */
   readonly omissions: readonly string[]
 }
+
+/** VMware calls Windows Server 2003 "winNet". */
+const WINDOWS_BEFORE_VISTA = /\bwin(dows)? ?(server )?(xp|net|2000|2003)/i
 
 /** Elements by their IDs. */
 type Declared = Readonly<Record<'disks' | 'files' | 'properties', ReadonlyMap<string, XmlElement>>>
@@ -68,6 +74,8 @@ export function parseOvf(xml: string, option?: string): OvfSystem {
     memoryBytes: memory ? itemBytes('memory size', memory, 'MB') : 0,
     firmware: firmwareOf(system),
     isWindows: /^win/i.test(attribute(os, 'osType')) || /windows/i.test(os?.text ?? ''),
+    lacksAhci: WINDOWS_BEFORE_VISTA.test(`${attribute(os, 'osType')} ${os?.text}`),
+    smbiosUuid: smbiosUuidOf(system),
     hasTpm: itemsOf('tpm').length > 0,
     disks: drivesInBootOrder(system, devices).flatMap((drive) =>
       drive.kind === 'cd' ? (cdOf(drive, declared) ?? []) : diskOf(drive, declared),
@@ -162,4 +170,17 @@ function firmwareOf(system: XmlElement): OvfSystem['firmware'] {
     ([key, value]) => /secureboot\.?enabled$/.test(key) && value === 'true',
   )
   return isSecure ? 'uefi-secure-boot' : 'uefi'
+}
+
+/** VMware exports it only on request, and in the SMBIOS byte order, which reverses three groups. */
+function smbiosUuidOf(system: XmlElement): string | undefined {
+  const digits = settingsOf(system).get('uuid')?.replace(/[ -]/g, '') ?? ''
+  if (!/^[\da-f]{32}$/.test(digits)) return undefined
+
+  const [, ...groups] = /(.{8})(.{4})(.{4})(.{4})(.*)/.exec(digits)!
+  return groups
+    .map((group, index) =>
+      index < 3 ? Buffer.from(group, 'hex').reverse().toString('hex') : group,
+    )
+    .join('-')
 }

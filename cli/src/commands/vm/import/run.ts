@@ -13,7 +13,7 @@ import {
   type VirtualMachine,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
-import { isCode } from '@keelson/shared/errors'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatSize, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../../errors/index.ts'
 import { requireResponseField, rowView } from '../../../resource/index.ts'
@@ -23,7 +23,9 @@ import { verifiedSha256 } from '../../image/upload.ts'
 import { waitForOperation } from '../../operation/index.ts'
 import { placementView } from '../../volume/index.ts'
 import { vmKind } from '../kind.ts'
+import { UNBOOTABLE_HINT } from './boot-check.ts'
 import { type Ova, readOva } from './ova.ts'
+import { checkOvaBoot } from './ova-boot.ts'
 import { type DiskSource, diskName, type ImportFlags, importedSpec, wholeMib } from './spec.ts'
 import {
   type ImportTarget,
@@ -67,6 +69,7 @@ export async function runImport(session: Session, name: string, flags: ImportFla
   const vm: ImportTarget = { name, tenant: flags.tenant ?? scopeOf(name) }
   const job: Import = { session, ova, flags, cloudInit, vm }
   describe(job)
+  requireBootable(job)
   const empty = ova.disks.map(({ capacityBytes }) => ({ sizeBytes: capacityBytes }))
   if (flags.dryRun) {
     const response = await createVm(job, empty, true)
@@ -115,6 +118,18 @@ function describe({ flags, ova, session: { progress } }: Import): void {
   for (const omission of ova.omissions) progress.warn(omission)
   if (ova.hasTpm)
     progress.warn('the VM gets an empty TPM; encrypted disks need their recovery keys')
+}
+
+function requireBootable({ flags, ova, session: { progress } }: Import): void {
+  const { bootRisks, cannotBoot } = checkOvaBoot(ova, flags)
+  if (cannotBoot.length > 0 && !flags.allowUnbootable) {
+    throw new KeelsonError('FAILED_PRECONDITION', `the VM in ${flags.from} cannot boot`, {
+      details: [...cannotBoot, UNBOOTABLE_HINT],
+    })
+  }
+
+  for (const line of bootRisks) progress.warn(`may not boot: ${line}`)
+  for (const line of cannotBoot) progress.warn(`cannot boot: ${line}`)
 }
 
 async function createVm(

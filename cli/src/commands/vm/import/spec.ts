@@ -54,6 +54,8 @@ export const importFlags = {
     'leave out a disk of the VM on the server, such as scsi1; may be repeated',
   ),
   resetTpm: toggle("give the VM an empty TPM instead of the server's TPM state"),
+  newUuid: toggle("give the VM a new SMBIOS UUID instead of the source's, as for a template"),
+  allowUnbootable: toggle('import a VM even if it cannot boot'),
   ...sshLoginFlags,
   deploymentOption: text('id', "deployment option of the OVA (default: the OVA's default)"),
   cpu: wholeNumber('count', 'number of vCPUs (default: from the source)', [1, 1024]),
@@ -70,7 +72,7 @@ export const importFlags = {
   skipCds: toggle('do not import CD images'),
   diskBus: choice(
     ['virtio', 'scsi', 'sata'],
-    'bus of all disks (default: as on the server; for an OVA virtio, or sata for Windows)',
+    'bus of all disks (default: as on the server if possible; for an OVA virtio, or sata for Windows)',
   ),
   nicModel: choice(
     ['virtio', 'e1000e'],
@@ -122,6 +124,15 @@ export function wholeMib(bytes: number): number {
   return alignUp(bytes, 2 ** 20)
 }
 
+/** The guest system of an OVA, and the bus of its hard disks. */
+export function guestOf(
+  ova: Ova,
+  flags: ImportFlags,
+): { readonly isWindows: boolean; readonly bus: string } {
+  const isWindows = flags.guestOs ? flags.guestOs === 'windows' : ova.isWindows
+  return { isWindows, bus: flags.diskBus ?? (isWindows ? 'sata' : 'virtio') }
+}
+
 /** Without cloud-init data, the guest keeps its identity. */
 export function importedSpec(
   ova: Ova,
@@ -133,8 +144,7 @@ export function importedSpec(
   const memoryBytes = flags.memory ?? BigInt(wholeMib(ova.memoryBytes))
   if (!vcpus || vcpus > 1024 || !memoryBytes)
     throw usageError('the OVA has no usable CPU count or memory size', 'specify --cpu and --memory')
-  const isWindows = flags.guestOs ? flags.guestOs === 'windows' : ova.isWindows
-  const bus = parseBus(flags.diskBus ?? (isWindows ? 'sata' : 'virtio'))
+  const { bus, isWindows } = guestOf(ova, flags)
   const isEmulated = flags.nicModel ? flags.nicModel === 'e1000e' : isWindows
   const model = isEmulated ? InterfaceModel.INTERFACE_MODEL_E1000E : undefined
   const compute = copyFields('ComputeDemand', 'import', {
@@ -148,14 +158,15 @@ export function importedSpec(
     copyFields('VirtualMachineDisk', 'import', VirtualMachineDisk.fromPartial({ readOnly: isCd }), {
       name: diskName(ova, index),
       // The guest sees a read-only SATA disk as a CD.
-      bus: isCd ? parseBus('sata') : bus,
+      bus: parseBus(isCd ? 'sata' : bus),
       source: {
         $case: 'newVolume',
         value: { name: '', keep: false, spec: volumeSpec(flags, sources[index]!) },
       },
     }),
   )
-  const described = VirtualMachineSpec.fromPartial({ compute, disks })
+  const smbiosUuid = flags.newUuid ? undefined : ova.smbiosUuid
+  const described = VirtualMachineSpec.fromPartial({ compute, disks, smbiosUuid })
   const requested = VirtualMachineSpec.fromPartial({
     runPolicy: flags.start ? RunPolicy.RUN_POLICY_UNSPECIFIED : RunPolicy.RUN_POLICY_HALTED,
     rules: { nodes: [...flags.node] },

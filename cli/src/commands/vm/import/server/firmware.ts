@@ -9,6 +9,7 @@ export interface ImportedFirmware {
   readonly kind: FirmwareKind
   /** The start of the firmware volume; empty if no state is kept. */
   readonly content: Buffer
+  readonly losesBootEntries?: boolean
   readonly omissions: readonly string[]
 }
 
@@ -48,5 +49,11 @@ export async function importFirmware(
     omissions.push(`${lost}; have the recovery keys of encrypted disks ready`)
   }
   const slot = encodeFirmwareSlot({ sequence: 0, node: '', mode: MODES[kind], files })
-  return { kind, content: files.uefi || files.tpm ? slot : Buffer.alloc(0), omissions }
+  const losesBootEntries = found !== 'bios' && kind !== 'bios' && !files.uefi
+  return {
+    kind,
+    losesBootEntries,
+    content: files.uefi || files.tpm ? slot : Buffer.alloc(0),
+    omissions,
+  }
 }

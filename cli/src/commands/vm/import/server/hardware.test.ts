@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { Network, VirtualMachineSpec } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import { type ImportFlags, importFlags } from '../spec.ts'
+import { checkBoot } from './boot.ts'
 import { findListedVm, importedName } from './connect.ts'
 import { chooseDisks, hardwareOmissions, serverVmSpec } from './hardware.ts'
 import { mapInterfaces } from './interfaces.ts'
@@ -51,6 +52,7 @@ it('converts a Proxmox VM with snapshots, pending changes, EFI, TPM and cloud-in
   })
   const { notKept, spec } = convert(vm, { mapNetwork: [['vmbr1', 'lan']] })
   expect(spec).toMatchObject({
+    smbiosUuid: '5f1c3a52-7d0e-4b8a-9c47-2e6b1d9a0f33',
     compute: {
       vcpus: 6,
       memoryBytes: String(2 ** 33),
@@ -89,8 +91,8 @@ it('converts a Proxmox VM with snapshots, pending changes, EFI, TPM and cloud-in
     'net10: the disconnected interface on vmbr0',
     'ide2: the ide bus',
     'the order of the scsi disks',
-    'PCI addresses, and so interface names such as ens18',
-    'the SMBIOS UUID and strings, and the disk names in /dev/disk/by-id',
+    'PCI addresses, so Windows finds new adapters and uses DHCP',
+    'the SMBIOS strings, and the disk names in /dev/disk/by-id',
   ])
 })
 
@@ -101,7 +103,7 @@ it.each<[string, object]>([
   ['efidisk0: a:b,efitype=4m', { firmware: 'bios', uefiVariables: undefined }],
   ['tpmstate0: a:b', { hasTpm: true, tpmState: undefined }],
   ['ostype: wxp\nlocaltime: 0', { isWindows: true, hasLocalClock: false }],
-  ['scsi0: a:b', { omissions: [expect.stringContaining('the lsi controller')] }],
+  ['scsi0: a:b', { disks: [{ controller: 'lsi' }] }],
   ['future-key: secret', { omissions: ['future-key: this option'] }],
   ['lock: suspended\nvmstate: a:b', { problems: [expect.stringContaining('hibernated')] }],
   ['lock: backup', { problems: [expect.stringContaining('(backup)')] }],
@@ -154,4 +156,104 @@ it('gives each VM of a server its own valid name', () => {
   expect(names).toEqual(['web-100', 'web-101', 'db-1-example', 'vm-103'])
   expect(names.map((name) => findListedVm(all, name))).toEqual(all)
   expect(() => findListedVm(all, 'web')).toThrow('several VMs')
+})
+
+const proxmox = (...lines: string[]): SourceVm => readProxmoxVm(lines.join('\n'))
+
+function libvirt(os: string, ...devices: string[]): SourceVm {
+  const xml = `<domain><vcpu>1</vcpu><memory>1024</memory><os>${os}</os><devices>${devices.join('')}</devices></domain>`
+  return { ...readLibvirtVm(xml), startsAtBoot: false }
+}
+
+function diskXml(bus: string, more = ''): string {
+  return `<disk><source file='/a'/><target dev='sda' bus='${bus}'/>${more}</disk>`
+}
+
+const SECTORS_4K = "<blockio logical_block_size='4096'/>"
+const CONTROLLERS = `<controller type='scsi' index='0' model='virtio-scsi'/>
+  <controller type='scsi' index='1' model='vmpvscsi'/>`
+const WINDOWS_4K = proxmox(
+  'ostype: win10',
+  'bios: ovmf',
+  'scsi0: a:b',
+  'args: -global scsi-hd.logical_block_size=4k',
+)
+
+it.each<[string, SourceVm, string, number?]>([
+  ['Windows on pvscsi', proxmox('ostype: win10', 'scsihw: pvscsi', 'scsi0: a:b'), 'SATA'],
+  ['an unknown guest on lsi', proxmox('scsi0: a:b'), 'SATA'],
+  ['Linux on lsi', proxmox('ostype: l26', 'scsi0: a:b'), 'SCSI'],
+  ['a read-only disk', proxmox('scsi0: a:b,ro=1'), 'SCSI'],
+  ['virtio-scsi', libvirt('', CONTROLLERS, diskXml('scsi')), 'SCSI'],
+  [
+    'a second controller',
+    libvirt('', CONTROLLERS, diskXml('scsi', "<address controller='1'/>")),
+    'SATA',
+  ],
+  ['<blockio>', libvirt('', diskXml('virtio', SECTORS_4K)), 'VIRTIO', 4096],
+  ['-global', WINDOWS_4K, 'SCSI', 4096],
+  [
+    '-set',
+    proxmox('virtio1: a:b', 'args: -set device.virtio1.logical_block_size=4096'),
+    'VIRTIO',
+    4096,
+  ],
+])('chooses the bus and sector size for %s', (_, vm, bus, sectorSizeBytes) => {
+  const { disks } = convert(vm).spec as { disks: Record<string, unknown>[] }
+  expect([disks[0]!.bus, disks[0]!.sectorSizeBytes]).toEqual([`DISK_BUS_${bus}`, sectorSizeBytes])
+})
+
+function bootOf(vm: SourceVm, flags: Partial<ImportFlags> = {}): ReturnType<typeof checkBoot> {
+  return checkBoot(vm, { ...NO_FLAGS, ...flags }, { kind: flags.firmware ?? vm.firmware })
+}
+
+it.each<[string, SourceVm, Partial<ImportFlags>?]>([
+  ['no disk or CD', proxmox('ide2: none,media=cdrom')],
+  ['device hostpci0', proxmox('boot: order=hostpci0', 'hostpci0: 04:00')],
+  [
+    'device usb0',
+    proxmox('boot: order=ide2;usb0', 'usb0: host=1-2', 'cdrom: a:c', 'sata0: a:b'),
+    { bootDisk: 'sata0' },
+  ],
+  ['the network', proxmox('boot: order=net0', 'net0: virtio', 'sata0: a:b'), { bootDisk: 'sata0' }],
+  ['the network', proxmox('boot: n', 'sata0: a:b')],
+  ['the network', libvirt("<boot dev='network'/>", diskXml('sata'))],
+  ['a kernel', proxmox('args: -kernel /vmlinuz', 'sata0: a:b')],
+  [
+    'a kernel',
+    libvirt("<kernel>/vmlinuz</kernel><boot dev='hd'/>", diskXml('sata')),
+    { bootDisk: 'sda' },
+  ],
+  ['<hostdev>', libvirt('', "<hostdev><boot order='1'/></hostdev>", diskXml('sata'))],
+  ['the BIOS cannot read', libvirt('', diskXml('virtio', SECTORS_4K)), { firmware: 'uefi' }],
+  ['AHCI', proxmox('ostype: wxp', 'ide0: a:b'), { diskBus: 'sata' }],
+  ['cannot be a SATA disk', WINDOWS_4K, { diskBus: 'scsi' }],
+])('a VM cannot boot: %s (%#)', (cause, vm, remedy) => {
+  expect(bootOf(vm).cannotBoot).toEqual([expect.stringContaining(cause)])
+  if (remedy) expect(bootOf(vm, remedy).cannotBoot).toEqual([])
+})
+
+it('tells a skipped system disk from a skipped data disk', () => {
+  const vm = proxmox(
+    'boot: order=virtio1;hostpci0',
+    'hostpci0: 04:00',
+    'virtio0: a:b',
+    'virtio1: a:c',
+  )
+
+  expect(bootOf(vm)).toEqual({ cannotBoot: [], bootRisks: [] })
+  expect(bootOf(vm, { skipDisk: ['virtio1'] }).cannotBoot.join()).toContain('boots from virtio1')
+  expect(bootOf(vm, { skipDisk: ['virtio0'] })).toEqual({
+    cannotBoot: [],
+    bootRisks: [expect.stringContaining('virtio0 is skipped')],
+  })
+})
+
+it.each<[string, SourceVm, Partial<ImportFlags>?]>([
+  ['network boot first', proxmox('boot: order=net0;sata0', 'net0: virtio', 'sata0: a:b')],
+  ['Safe Mode', proxmox('ostype: win10', 'ide0: a:b')],
+  ['virtio_scsi in the initramfs', proxmox('ostype: l26', 'scsi0: a:b')],
+  ['a boot loader for uefi', proxmox('sata0: a:b'), { firmware: 'uefi' }],
+])('a VM may not boot: %s', (risk, vm, flags) => {
+  expect(bootOf(vm, flags)).toEqual({ cannotBoot: [], bootRisks: [expect.stringContaining(risk)] })
 })

@@ -30,13 +30,35 @@ export function chooseDisks({ disks }: SourceVm, flags: ImportFlags): SourceDisk
     .sort((a, b) => rank(a) - rank(b))
 }
 
-/** The guest sees a read-only SATA disk as a CD. */
-function busOf({ bus, isCd }: SourceDisk, flags: ImportFlags): string {
-  if (isCd) return 'sata'
-  return flags.diskBus ?? (bus === 'virtio' || bus === 'scsi' ? bus : 'sata')
+/** The bus for which the guest most likely has a driver. */
+export function busOf(vm: SourceVm, disk: SourceDisk, flags: ImportFlags): string {
+  if (disk.isCd) return 'sata'
+
+  // SATA has only 512-byte sectors, and the guest sees a read-only SATA disk as a CD.
+  const fitsSata = disk.sectorSizeBytes === 512 && !disk.isReadOnly
+  if (flags.diskBus && (flags.diskBus !== 'sata' || fitsSata)) return flags.diskBus
+  if (disk.bus === 'virtio') return 'virtio'
+
+  // Linux comes with virtio-scsi, while some of its cloud kernels lack AHCI.
+  const hasVirtioScsi = !disk.controller || (vm.isLinux && !isWindows(vm, flags))
+  return (disk.bus === 'scsi' && hasVirtioScsi) || !fitsSata ? 'scsi' : 'sata'
 }
 
-function isWindows(vm: SourceVm, { guestOs }: ImportFlags): boolean {
+/** Says how a disk's controller changes; undefined if the guest can use the same driver. */
+export function controllerChange(
+  vm: SourceVm,
+  disk: SourceDisk,
+  flags: ImportFlags,
+): string | undefined {
+  const bus = busOf(vm, disk, flags)
+  if (bus === disk.bus && !disk.controller) return undefined
+
+  const old = disk.controller ? `${disk.controller} controller` : `${disk.bus} bus`
+  return `the ${old}; it becomes ${bus === 'scsi' ? 'virtio-scsi' : bus}`
+}
+
+/** `--guest-os` overrides what the server knows. */
+export function isWindows(vm: SourceVm, { guestOs }: ImportFlags): boolean {
   return guestOs ? guestOs === 'windows' : vm.isWindows
 }
 
@@ -62,7 +84,8 @@ export function serverVmSpec(
     rules: { nodes: [...flags.node] },
     disks: disks.map((disk) => ({
       name: disk.name,
-      bus: parseBus(busOf(disk, flags)),
+      bus: parseBus(busOf(vm, disk, flags)),
+      sectorSizeBytes: disk.sectorSizeBytes === 512 ? undefined : disk.sectorSizeBytes,
       readOnly: disk.isReadOnly,
       source: {
         $case: 'newVolume' as const,
@@ -71,6 +94,7 @@ export function serverVmSpec(
     })),
     interfaces,
     cloudInit,
+    smbiosUuid: flags.newUuid ? undefined : vm.uuid || undefined,
   })
 }
 
@@ -79,11 +103,11 @@ export function hardwareOmissions(vm: SourceVm, flags: ImportFlags): string[] {
   const chosen = chooseDisks(vm, flags)
   const lines = vm.disks.flatMap((disk) => {
     if (!chosen.includes(disk)) return `${disk.name}: skipped`
-    const bus = busOf(disk, flags)
-    return bus === disk.bus ? [] : `${disk.name}: the ${disk.bus} bus; it becomes ${bus}`
+    const change = controllerChange(vm, disk, flags)
+    return change ? `${disk.name}: ${change}` : []
   })
   const hardDisks = chosen.filter(({ isCd }) => !isCd)
-  for (const [bus, disks] of Map.groupBy(hardDisks, (disk) => busOf(disk, flags))) {
+  for (const [bus, disks] of Map.groupBy(hardDisks, (disk) => busOf(vm, disk, flags))) {
     const before = vm.disks.filter((disk) => disks.includes(disk))
     if (disks.some((disk, index) => disk !== before[index]))
       lines.push(`the order of the ${bus} disks; ${disks[0]!.name} boots, so it comes first`)
@@ -91,8 +115,15 @@ export function hardwareOmissions(vm: SourceVm, flags: ImportFlags): string[] {
   if (vm.hasLocalClock !== isWindows(vm, flags))
     lines.push(`the hardware clock's time zone; it becomes ${vm.hasLocalClock ? 'UTC' : 'local'}`)
   if (!vm.isQ35) lines.push('the i440FX chipset; the VM gets Q35')
-  if (vm.interfaces.length > 0)
-    lines.push('PCI addresses, and so interface names such as ens18; match by MAC address')
-  lines.push('the SMBIOS UUID and strings, and the disk names in /dev/disk/by-id')
+  if (vm.interfaces.length > 0) {
+    lines.push(
+      isWindows(vm, flags)
+        ? 'PCI addresses, so Windows finds new adapters and uses DHCP; enter static addresses again'
+        : 'PCI addresses, and so interface names such as ens18; match by MAC address',
+    )
+  }
+
+  const smbios = flags.newUuid || !vm.uuid ? 'UUID and strings' : 'strings'
+  lines.push(`the SMBIOS ${smbios}, and the disk names in /dev/disk/by-id`)
   return lines
 }

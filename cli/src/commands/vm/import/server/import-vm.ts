@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import {
   DiskBus,
+  type ImportVirtualMachineRequest,
   type ImportVirtualMachineResponse,
   ListOperationsRequest,
   OperationKind,
@@ -11,11 +12,13 @@ import {
   UpdateVirtualMachineRequest,
   type VirtualMachine,
   VirtualMachineServiceService,
+  type VirtualMachineSpec,
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { FIRMWARE_SLOT_BYTES } from '@keelson/shared/firmware-state'
 import { localName, qualifiedName } from '@keelson/shared/model'
 import { waitForOperation } from '../../../operation/index.ts'
+import { UNBOOTABLE_HINT } from '../boot-check.ts'
 import { type CopiedDisk, copyDisk, type DiskCopy, matchesSource } from './copy.ts'
 import { type ImportContext, type ImportPlan, planImport } from './plan.ts'
 import type { ImportReport } from './report.ts'
@@ -47,26 +50,37 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
 
   await using cleanup = new AsyncDisposableStack()
   const plan = await planImport(context, source.id, vm, cleanup)
+  // An import that has begun keeps its UUID, also if an earlier release gave it none.
+  if (existing) plan.spec.smbiosUuid = existing.spec?.smbiosUuid
   report.spec = plan.spec
+  report.boot = { cannotBoot: plan.cannotBoot, bootRisks: plan.bootRisks }
   report.notKept.push(...plan.omissions)
   const labels = { ...flags.label, [SOURCE_LABEL]: origin }
   const request = { name, tenant, labels, spec: plan.spec, dryRun: flags.dryRun }
-  if (plan.problems.length > 0) {
-    // Also shows a lack of capacity, so that it is known before the source is shut down.
-    const refusal = await client.call(importVirtualMachine, { ...request, dryRun: true }).then(
-      () => [],
-      (error: unknown) => [KeelsonError.from(error).message],
-    )
+
+  const problems = [...plan.problems]
+  if (plan.cannotBoot.length > 0 && !flags.allowUnbootable) {
+    problems.push(...plan.cannotBoot, UNBOOTABLE_HINT)
+  }
+  // This also shows a lack of capacity, so that it is known before the source is shut down.
+  if (problems.length > 0 || hasSectorSize(plan.spec)) {
+    problems.push(...(await clusterProblems(context, request)))
+  }
+  if (problems.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot import "${source.name}"`, {
-      details: [...plan.problems, ...refusal],
+      details: problems,
     })
   }
+
   const started = await client.call(importVirtualMachine, request).catch((error) => {
     throw existing ? withAdvice(error, 'repeat its first command', context, name) : error
   })
   const disks = started.virtualMachine?.spec?.disks ?? []
   if (plan.firmware.length > 0 && !disks.some(({ bus }) => bus === DiskBus.DISK_BUS_FIRMWARE))
     report.notKept.push('the UEFI variables and TPM state, which need the libvirt engine')
+  if (plan.spec.smbiosUuid && !started.virtualMachine?.spec?.smbiosUuid) {
+    report.notKept.push('the SMBIOS UUID, which needs an upgrade of the cluster')
+  }
   if (vm.startsAtBoot)
     session.progress.warn(`"${source.name}" starts when the source boots; turn that off there`)
   if (flags.dryRun) {
@@ -85,6 +99,25 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
     await client.call(updateVirtualMachine, UpdateVirtualMachineRequest.fromPartial(start))
   }
   report.virtualMachine = await findVm(context, name)
+}
+
+function hasSectorSize(spec: VirtualMachineSpec | undefined): boolean {
+  return spec?.disks.some(({ sectorSizeBytes }) => sectorSizeBytes) ?? false
+}
+
+/** Tries the request in a dry run. An older coordinator ignores the fields that it lacks. */
+async function clusterProblems(
+  { session }: ImportContext,
+  request: ImportVirtualMachineRequest,
+): Promise<string[]> {
+  const client = await session.client()
+  try {
+    const { virtualMachine } = await client.call(importVirtualMachine, { ...request, dryRun: true })
+    const isIgnored = hasSectorSize(request.spec) && !hasSectorSize(virtualMachine?.spec)
+    return isIgnored ? ['the cluster supports only 512-byte sectors; upgrade it first'] : []
+  } catch (error) {
+    return [KeelsonError.from(error).message]
+  }
 }
 
 /** A VMID is unique only on its server. */

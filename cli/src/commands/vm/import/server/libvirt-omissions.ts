@@ -10,7 +10,7 @@ const HANDLED = {
   features: 'acpi apic hyperv pae smm vmport',
   devices: `audio channel console controller disk emulator graphics input interface memballoon
     memory panic rng serial tpm video`,
-  disk: 'address alias backingStore boot driver readonly source target',
+  disk: 'address alias backingStore blockio boot driver readonly source target',
   interface: 'address alias driver link mac model source target virtualport vlan',
 } as const
 
@@ -34,6 +34,10 @@ export function libvirtOmissions(domain: XmlElement): string[] {
     lines.push(...select(domain, name).flatMap((parent) => unhandled(parent, name)))
   for (const disk of select(domain, 'devices/disk')) {
     const own = unhandled(disk, 'disk')
+    const logical = textAt(disk, 'blockio@logical_block_size') ?? '512'
+    if ((textAt(disk, 'blockio@physical_block_size') ?? logical) !== logical) {
+      own.push(`the physical sector size; it becomes ${logical} bytes`)
+    }
     if (disk.attributes.device === 'floppy') own.push('the floppy drive')
     if (disk.attributes.device === 'lun') own.push('SCSI passthrough; the VM gets a copy')
     lines.push(...own.map((line) => `${textAt(disk, 'target@dev')}: ${line}`))
@@ -60,11 +64,8 @@ function unhandled(parent: XmlElement, kind: keyof typeof HANDLED): string[] {
 
 /** For the devices of which a Keelson VM has one fixed kind. */
 function changeOf(device: XmlElement): string | undefined {
-  const { model = 'default', type } = device.attributes
+  const { type } = device.attributes
   switch (device.name) {
-    case 'controller':
-      if (type !== 'scsi' || model.startsWith('virtio')) return undefined
-      return `<controller>: the ${model} controller; SCSI disks need the virtio-scsi driver`
     case 'graphics':
       return type === 'vnc' ? undefined : `<graphics>: ${type}; the VM gets VNC`
     case 'video':

@@ -2,9 +2,19 @@
 import { parseXml, type XmlElement } from '@rgrove/parse-xml'
 import { libvirtOmissions } from './libvirt-omissions.ts'
 import { has, select, textAt } from './libvirt-xml.ts'
-import type { FirmwareKind, ImageRef, SourceDisk, SourceInterface, SourceVm } from './source.ts'
+import type {
+  FirmwareKind,
+  ImageRef,
+  OtherBootDevice,
+  SourceDisk,
+  SourceInterface,
+  SourceVm,
+} from './source.ts'
 
 const STATE_DIRECTORY = '/var/lib/libvirt'
+/** These match the libosinfo ID that virt-install and virt-manager record. */
+const LINUX = /id="http:\/\/[^"]*(linux|centos|debian|fedora|redhat|suse|ubuntu)/
+const WINDOWS_BEFORE_VISTA = /id="http:\/\/microsoft\.com\/win\/(2k|2k3|2k3r2|xp)"/
 
 /** The VM that a domain describes. Its autostart flag is not part of the XML. */
 export function readLibvirtVm(xml: string): Omit<SourceVm, 'startsAtBoot'> {
@@ -24,12 +34,16 @@ export function readLibvirtVm(xml: string): Omit<SourceVm, 'startsAtBoot'> {
     hasTpm: has(domain, 'devices/tpm'),
     tpmState: tpmStateOf(domain, uuid),
     isWindows: has(domain, 'features/hyperv') || xml.includes('id="http://microsoft.com/win'),
+    lacksAhci: WINDOWS_BEFORE_VISTA.test(xml),
+    isLinux: LINUX.test(xml),
     hasLocalClock: ['localtime', 'timezone'].includes(textAt(domain, 'clock@offset') ?? ''),
     isQ35: textAt(domain, 'os/type@machine')?.includes('q35') ?? false,
     disks: drives
-      .map((disk) => readDisk(disk, bootOrderOf(domain, disk, drives)))
+      .map((disk) => readDisk(domain, disk, bootOrderOf(domain, disk, drives)))
       .filter(({ image, isCd, problem }) => !isCd || image.name !== '' || problem),
     interfaces: select(domain, 'devices/interface').map(readInterface),
+    otherBootDevices: otherBootDevices(domain),
+    bootRisks: bootRisks(domain),
     omissions: libvirtOmissions(domain),
     problems: ['x86_64', 'i686'].includes(arch)
       ? []
@@ -85,10 +99,54 @@ function bootOrderOf(domain: XmlElement, disk: XmlElement, drives: readonly XmlE
   return Number(textAt(disk, 'boot@order') ?? Number.POSITIVE_INFINITY)
 }
 
-function readDisk(disk: XmlElement, bootOrder: number): SourceDisk {
+function otherBootDevices(domain: XmlElement): OtherBootDevice[] {
+  if (has(domain, 'os/kernel')) {
+    return [{ description: 'a kernel on the server', bootOrder: -1, isNetwork: false }]
+  }
+
+  const network = { description: 'the network', isNetwork: true }
+  const byType = select(domain, 'os/boot').flatMap(({ attributes }, bootOrder) =>
+    attributes.dev === 'network' ? { ...network, bootOrder } : [],
+  )
+  const byDevice = select(domain, 'devices/*')
+    .filter((device) => device.name !== 'disk' && has(device, 'boot'))
+    .map((device) => {
+      const bootOrder = Number(textAt(device, 'boot@order'))
+      if (device.name === 'interface') return { ...network, bootOrder }
+      return { description: `a passed-through <${device.name}>`, bootOrder, isNetwork: false }
+    })
+
+  return [...byType, ...byDevice]
+}
+
+function bootRisks(domain: XmlElement): string[] {
+  const risks = select(domain, 'devices/disk')
+    .filter(({ attributes }) => attributes.device === 'lun')
+    .map((disk) => `${textAt(disk, 'target@dev')}: the LUN is assumed to have 512-byte sectors`)
+
+  if (has(domain, 'qemu:commandline') || has(domain, 'qemu:override')) {
+    risks.push('the guest may depend on its extra QEMU arguments')
+  }
+  return risks
+}
+
+function emulatedControllerOf(domain: XmlElement, disk: XmlElement): string | undefined {
+  if (textAt(disk, 'target@bus') !== 'scsi') return undefined
+
+  const wanted = textAt(disk, 'address@controller') ?? '0'
+  const controller = select(domain, 'devices/controller').find(
+    ({ attributes: { index = '0', type } }) => type === 'scsi' && index === wanted,
+  )
+  const model = controller?.attributes.model ?? 'lsilogic'
+  return model.startsWith('virtio') ? undefined : model
+}
+
+function readDisk(domain: XmlElement, disk: XmlElement, bootOrder: number): SourceDisk {
   return {
     name: textAt(disk, 'target@dev') ?? '',
     bus: textAt(disk, 'target@bus') ?? '',
+    controller: emulatedControllerOf(domain, disk),
+    sectorSizeBytes: isCd(disk) ? 512 : Number(textAt(disk, 'blockio@logical_block_size') ?? 512),
     isCd: isCd(disk),
     isReadOnly: isCd(disk) || has(disk, 'readonly'),
     bootOrder,

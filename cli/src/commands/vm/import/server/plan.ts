@@ -3,7 +3,9 @@ import type { CloudInit, Network, VirtualMachineSpec } from '@keelson/shared/api
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import type { Session } from '../../../../verb/index.ts'
+import type { BootCheck } from '../boot-check.ts'
 import type { ImportFlags } from '../spec.ts'
+import { checkBoot } from './boot.ts'
 import { importFirmware } from './firmware.ts'
 import { chooseDisks, hardwareOmissions, serverVmSpec } from './hardware.ts'
 import { mapInterfaces } from './interfaces.ts'
@@ -26,7 +28,7 @@ export interface ImportContext {
 }
 
 /** The new VM and its data. */
-export interface ImportPlan {
+export interface ImportPlan extends BootCheck {
   readonly spec: VirtualMachineSpec
   /** By the name of the disk. */
   readonly readers: ReadonlyMap<string, DiskReader>
@@ -84,6 +86,7 @@ export async function planImport(
   const { interfaces } = mapped
   return {
     spec: serverVmSpec(vm, flags, { firmware: firmware.kind, disks, interfaces, cloudInit }),
+    ...checkBoot(vm, flags, firmware),
     readers,
     firmware: firmware.content,
     omissions: [

@@ -2,7 +2,7 @@
  * Lists the settings of a Proxmox VM that an import does not keep. An unknown option is listed too,
  * but without its value, which could be a secret.
  */
-import { numberedKeys, type ProxmoxConfig, parseProperties } from './proxmox-config.ts'
+import { type ProxmoxConfig, parseProperties } from './proxmox-config.ts'
 
 const wordsOf = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/))
 
@@ -45,9 +45,6 @@ export function proxmoxOmissions({ current, pending, snapshots }: ProxmoxConfig)
     lines.push(`snapshots: ${snapshots.join(', ')}; only the current state is copied`)
   const changes = [...pending].map(([key, value]) => (key === 'delete' ? `delete ${value}` : key))
   if (changes.length > 0) lines.push(`pending changes: ${changes.join(', ')}`)
-  const controller = current.get('scsihw') ?? 'lsi'
-  if (numberedKeys(current, 'scsi').length > 0 && !controller.startsWith('virtio-scsi'))
-    lines.push(`scsihw: the ${controller} controller; SCSI disks need the virtio-scsi driver`)
   if (/^(order=|legacy=)?n/.test(current.get('boot') ?? '')) lines.push('boot: network boot')
   if (Number(current.get('sockets')) > 1) lines.push('sockets: the CPU topology')
   if (current.get('machine')?.includes('viommu=')) lines.push('machine: the virtual IOMMU')

@@ -8,7 +8,7 @@ import {
   parseProxmoxConfig,
 } from './proxmox-config.ts'
 import { proxmoxOmissions } from './proxmox-omissions.ts'
-import type { ImageRef, SourceDisk, SourceInterface, SourceVm } from './source.ts'
+import type { ImageRef, OtherBootDevice, SourceDisk, SourceInterface, SourceVm } from './source.ts'
 
 /** In the order in which Proxmox looks for a boot disk. */
 const BUSES = ['ide', 'scsi', 'virtio', 'sata']
@@ -50,11 +50,17 @@ export function readProxmoxVm(text: string): SourceVm {
     hasTpm: tpm.size > 0,
     tpmState: tpm.get('version') === 'v2.0' ? imageOf(tpm) : undefined,
     isWindows,
+    lacksAhci: ['w2k', 'w2k3', 'wxp'].includes(current.get('ostype') ?? ''),
+    isLinux: current.get('ostype') === 'l26',
     hasLocalClock: current.has('localtime') ? isOn(current.get('localtime')) : isWindows,
     isQ35: property('machine', 'type')?.includes('q35') ?? false,
     startsAtBoot: isOn(current.get('onboot')),
     disks,
     interfaces: numberedKeys(current, 'net').map((name) => readInterface(current, name)),
+    otherBootDevices: otherBootDevices(current),
+    bootRisks: current.has('args')
+      ? ['args: the guest may depend on its extra QEMU arguments']
+      : [],
     omissions,
     problems: problemsOf(current),
   }
@@ -82,14 +88,48 @@ function readDrive(current: Options, name: string, bus: string): SourceDisk {
   const drive = parseProperties(current.get(name), 'file')
   const isCd = drive.get('media') === 'cdrom'
   const position = bootPosition(current, name, isCd)
+  const controller = current.get('scsihw') ?? 'lsi'
   return {
     name,
     bus,
+    controller: bus === 'scsi' && !controller.startsWith('virtio') ? controller : undefined,
+    sectorSizeBytes: isCd ? 512 : sectorSizeOf(current, name, bus),
     isCd,
     isReadOnly: isCd || isOn(drive.get('ro')),
     bootOrder: position < 0 ? Number.POSITIVE_INFINITY : position,
     image: imageOf(drive),
   }
+}
+
+/** Proxmox has no option for it, so it is set in `args`: for one drive, or for all of its kind. */
+function sectorSizeOf(current: Options, name: string, bus: string): number {
+  const find = (device: string): RegExpExecArray | null =>
+    new RegExp(`\\b${device}\\.logical_block_size=(\\d+)(k?)`, 'i').exec(current.get('args') ?? '')
+  const driver = bus === 'virtio' ? 'virtio-blk-(?:pci|device)' : `${bus}-hd`
+  const [, size = 512, unit] = find(`device\\.${name}`) ?? find(driver) ?? []
+
+  return Number(size) * (unit ? 1024 : 1)
+}
+
+function otherBootDevices(current: Options): OtherBootDevice[] {
+  if (/(^|\s)--?kernel\s/.test(current.get('args') ?? '')) {
+    return [{ description: 'a kernel on the server', bootOrder: -1, isNetwork: false }]
+  }
+
+  const boot = parseProperties(current.get('boot'), 'legacy')
+  if (boot.has('legacy')) {
+    const isFirst = /^[^c]*n/.test(boot.get('legacy')!)
+    const bootOrder = boot.get('legacy')!.indexOf('n')
+    return isFirst ? [{ description: 'the network', bootOrder, isNetwork: true }] : []
+  }
+
+  return (boot.get('order') ?? '').split(/[; ]+/).flatMap((name, bootOrder) => {
+    if (!/^(hostpci|net|usb)\d+$/.test(name) || !current.has(name)) return []
+
+    const isNetwork = name.startsWith('net')
+    const description = isNetwork ? 'the network' : `the passed-through device ${name}`
+    return { description, bootOrder, isNetwork }
+  })
 }
 
 /** The legacy form has letters: "c" for the `bootdisk`, and "d" for all CD drives. */

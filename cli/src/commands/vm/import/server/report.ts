@@ -8,6 +8,7 @@ import {
 import type { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import { type Description, describe, type Field, type View } from '../../../../output/index.ts'
+import type { BootCheck } from '../boot-check.ts'
 import { FIRMWARE } from '../spec.ts'
 import type { ListedVm } from './source.ts'
 
@@ -16,6 +17,7 @@ export interface ImportReport {
   readonly name: string
   readonly source: ListedVm
   readonly notKept: string[]
+  boot?: BootCheck
   result:
     | 'not imported'
     | 'imported'
@@ -36,6 +38,8 @@ export function reportView(reports: readonly ImportReport[], isList: boolean): V
     result: report.result,
     sentBytes: String(report.sentBytes),
     notKept: report.notKept,
+    cannotBoot: report.boot?.cannotBoot ?? [],
+    bootRisks: report.boot?.bootRisks ?? [],
     problems: problemsOf(report),
     virtualMachine: report.virtualMachine && VirtualMachine.toJSON(report.virtualMachine),
   }))
@@ -52,7 +56,7 @@ function problemsOf({ error }: ImportReport): string[] {
 }
 
 function describeReport(text: Description, report: ImportReport): string {
-  const { name, notKept, result, sentBytes, source, spec } = report
+  const { boot, name, notKept, result, sentBytes, source, spec } = report
   text.fields([
     ['VM', name],
     ['Source', `${source.name} (${source.id})`],
@@ -61,7 +65,9 @@ function describeReport(text: Description, report: ImportReport): string {
   ])
   for (const [title, lines] of Object.entries({
     'Not kept': notKept,
-    Problems: problemsOf(report),
+    'May not boot': boot?.bootRisks ?? [],
+    'Cannot boot': boot?.cannotBoot ?? [],
+    Problems: problemsOf(report).filter((line) => !boot?.cannotBoot.includes(line)),
   }))
     if (lines.length > 0)
       text.section(title, (section) => {
@@ -70,13 +76,14 @@ function describeReport(text: Description, report: ImportReport): string {
   return text.text()
 }
 
-function hardwareFields({ compute, disks, interfaces }: VirtualMachineSpec): Field[] {
+function hardwareFields({ compute, disks, interfaces, smbiosUuid }: VirtualMachineSpec): Field[] {
   const { firmware, memoryBytes, tpm, vcpus } = compute!
   const [kind] = Object.entries(FIRMWARE).find(([, value]) => value === firmware)!
   return [
     ['vCPUs', String(vcpus)],
     ['Memory', formatSize(Number(memoryBytes))],
     ['Firmware', tpm ? `${kind}, TPM` : kind],
+    ['SMBIOS UUID', smbiosUuid ?? 'new'],
     ...disks.map(diskField),
     ...interfaces.map(
       ({ ipAddresses, macAddress, name, network }): Field => [
@@ -87,9 +94,10 @@ function hardwareFields({ compute, disks, interfaces }: VirtualMachineSpec): Fie
   ]
 }
 
-function diskField({ bus, name, readOnly, source }: VirtualMachineDisk): Field {
+function diskField({ bus, name, readOnly, sectorSizeBytes, source }: VirtualMachineDisk): Field {
   const sizeBytes = source?.$case === 'newVolume' ? Number(source.value.spec?.sizeBytes) : 0
   const [busName] = Object.entries(DiskBus).find(([, value]) => value === bus)!
   const traits = [formatSize(sizeBytes), busName.replace('DISK_BUS_', '').toLowerCase()]
+  if (sectorSizeBytes) traits.push(`${sectorSizeBytes}-byte sectors`)
   return [`Disk ${name}`, (readOnly ? [...traits, 'read-only'] : traits).join(', ')]
 }

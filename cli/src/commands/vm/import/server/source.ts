@@ -22,6 +22,10 @@ export interface SourceDisk {
   /** Such as "scsi0" or "vda". */
   readonly name: string
   readonly bus: string
+  /** The model of an emulated SCSI controller, such as "pvscsi"; undefined for virtio-scsi. */
+  readonly controller: string | undefined
+  /** The logical sector size, in which the guest's partition table counts. */
+  readonly sectorSizeBytes: number
   readonly isCd: boolean
   readonly isReadOnly: boolean
   /** Lower boots first; infinite for a disk that is no boot device. */
@@ -29,6 +33,14 @@ export interface SourceDisk {
   readonly image: ImageRef
   /** Why it cannot be read. */
   readonly problem?: string | undefined
+}
+
+/** Something other than a disk or CD image that the VM boots from. */
+export interface OtherBootDevice {
+  /** Such as "the passed-through device hostpci0". */
+  readonly description: string
+  readonly bootOrder: number
+  readonly isNetwork: boolean
 }
 
 /** A network interface. */
@@ -60,12 +72,19 @@ export interface SourceVm {
   readonly hasTpm: boolean
   readonly tpmState: ImageRef | undefined
   readonly isWindows: boolean
+  /** Windows before Vista has no AHCI driver. */
+  readonly lacksAhci: boolean
+  /** False if the server does not know. */
+  readonly isLinux: boolean
   readonly hasLocalClock: boolean
   readonly isQ35: boolean
   readonly startsAtBoot: boolean
   /** In the order of their addresses. */
   readonly disks: readonly SourceDisk[]
   readonly interfaces: readonly SourceInterface[]
+  readonly otherBootDevices: readonly OtherBootDevice[]
+  /** What may keep the guest from booting, in this server's terms. */
+  readonly bootRisks: readonly string[]
   /** What the new VM will lack, in this server's terms. */
   readonly omissions: readonly string[]
   /** Why it cannot be imported. */
