@@ -36,9 +36,10 @@ export async function benchOversized(note: Note): Promise<void> {
   for (const [method, field, encoded] of requests) {
     const what = `${method.name}, ${field}, ${typeof encoded === 'string' ? 'HTTP' : 'gRPC'}`
     const before = await cluster.threadSeconds()
-    const { code, message } = await client.send(routeOf(method), encoded, token)
+    const status = await client.send(routeOf(method), encoded, token)
     costs.push({ what, ms: ((await cluster.threadSeconds()) - before) * 1_000 })
 
+    const { code, message } = status.results?.[0] ?? status
     const isRefused = code === CODES.INVALID_ARGUMENT && message.includes(': at most ')
     if (!isRefused) throw new Error(`${what} was not refused for its size: ${message}`)
   }

@@ -1,12 +1,16 @@
 /** Sends encoded requests to a coordinator: protobuf bytes over gRPC, and JSON text over HTTP. */
 import { once } from 'node:events'
 import { connect } from 'node:http2'
-import { text } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
+import { fromBinary, toJson } from '@bufbuild/protobuf'
+import { METHODS, routeOf } from './requests.ts'
 
 /** A gRPC status. */
 export interface Status {
   readonly code: number
   readonly message: string
+  /** Of a batch. */
+  readonly results?: readonly Status[]
 }
 
 /** One connection. */
@@ -31,11 +35,15 @@ export function connectRaw(address: string, ca: string): RawClient {
     stream.end(isJson ? request : grpcFrame(request))
 
     Object.assign(headers, (await once(stream, 'response'))[0])
-    const body = await text(stream)
-    if (isJson) return { code: 0, message: '', ...JSON.parse(body) }
+    const body = await buffer(stream)
+    if (isJson) return { code: 0, message: '', ...JSON.parse(body.toString()) }
 
     const message = decodeURIComponent(headers['grpc-message'] ?? '')
-    return { code: Number(headers['grpc-status']), message }
+    const code = Number(headers['grpc-status'])
+    if (code !== 0) return { code, message }
+
+    const { output } = METHODS.find((method) => routeOf(method) === route)!
+    return { code, message, ...(toJson(output, fromBinary(output, body.subarray(5))) as object) }
   }
 
   return { send, [Symbol.dispose]: () => session.destroy() }

@@ -50,7 +50,8 @@ it('refuses an oversized request of every method, over gRPC and HTTP', async () 
     if (routeOf(method).startsWith('/keelson.v1.')) encodings.push(JSON.stringify(json))
 
     for (const encoded of encodings) {
-      expect(await client.send(routeOf(method), encoded, admin), method.name).toMatchObject({
+      const status = await client.send(routeOf(method), encoded, admin)
+      expect(status.results?.[0] ?? status, method.name).toMatchObject({
         code: CODES.INVALID_ARGUMENT,
         message: expect.stringContaining(`${pathOf(limit)}: at most ${limit.max} `),
       })
@@ -67,3 +68,28 @@ it('applies the limits to the requests and specs of dry runs', async () => {
   expect(await post('CheckChanges', { calls })).toMatchObject({ refusals: [{ error }] })
   expect((await post('CheckSpec', { kind: 'tenant', name: 'shop', spec })).message).toBe(error)
 })
+
+it.each(METHODS.filter(({ input }) => input.field.requests))(
+  '$name refuses only its oversized items',
+  async (method) => {
+    const send = (encoded: Buffer | string): Promise<Status> =>
+      client.send(routeOf(method), encoded, admin)
+    const large = { name: 'large', labels: { note: 'a'.repeat(64) } }
+    const others = [{ name: 'one' }, { name: 'Not a name' }] as const
+    const json = { requests: [large, others[0], large, others[1], large] }
+
+    const [first, second] = (await send(JSON.stringify({ requests: others }))).results!
+    const refusal = (index: number): Status => ({
+      code: CODES.INVALID_ARGUMENT,
+      message: `requests[${index}].labels: at most 63 characters per value are allowed`,
+    })
+
+    for (const encoded of [toProtobuf(method.input, json), JSON.stringify(json, undefined, 2)]) {
+      const { results } = await send(encoded)
+      expect(results).toMatchObject([refusal(0), first, refusal(2), second, refusal(4)])
+    }
+
+    const tooMany = JSON.stringify({ requests: Array(257).fill(large) })
+    expect((await send(tooMany)).code).toBe(CODES.INVALID_ARGUMENT)
+  },
+)

@@ -3,10 +3,16 @@
  * stored above a limit can still be updated, as long as the field does not grow.
  */
 import { contractOf } from '@keelson/shared/contract'
-import { KeelsonError } from '@keelson/shared/errors'
+import { CODES, KeelsonError } from '@keelson/shared/errors'
 import { type DescMessage, requestTypeOf, typeOf } from '@keelson/shared/fields'
-import type { CallContext, RequestScreen } from '@keelson/shared/grpc'
-import { measureRequest, type Oversize } from '@keelson/shared/request-limits'
+import type { CallContext, ReducedRequest, RequestScreen } from '@keelson/shared/grpc'
+import {
+  type BatchItem,
+  describeExcess,
+  measureRequest,
+  type Oversize,
+  withoutOversizedItems,
+} from '@keelson/shared/request-limits'
 import { type AnyResource, KINDS } from '../kinds/index.ts'
 import type { Interceptors } from './audit/index.ts'
 import { rpcMethodName } from './authorization.ts'
@@ -27,12 +33,32 @@ export function createRequestScreen(
       try {
         if (context.identity.kind === 'anonymous') limitAnonymous?.(context)
         await limit(context)
+        if (oversize.items) return reduceBatch(encoded, oversize.items)
+
         refuseOversize(oversize, storedOversize(current, context, oversize.name))
+        return undefined
       } catch (error) {
         recorder?.failed(recorder.begin(context, { name: oversize.name }), error)
         throw error
       }
     }
+  }
+}
+
+/** The items of a batch fail independently, so an oversized one is left out and gets an error. */
+function reduceBatch<T extends Buffer | string>(
+  encoded: T,
+  items: readonly BatchItem[],
+): ReducedRequest<T> {
+  return {
+    encoded: withoutOversizedItems(encoded, items),
+    complete(response) {
+      const results = [...(response as { readonly results: readonly object[] }).results]
+      for (const [index, { problem }] of items.entries()) {
+        if (problem) results.splice(index, 0, { code: CODES.INVALID_ARGUMENT, message: problem })
+      }
+      return { results }
+    },
   }
 }
 
@@ -55,11 +81,7 @@ function refuseOversize({ excesses }: Oversize, stored: Oversize | undefined): v
       Number.isFinite(size) && size <= (stored?.excesses.get(limit)?.size ?? 0)
     if (isAlreadyStored) continue
 
-    throw new KeelsonError(
-      'INVALID_ARGUMENT',
-      `${path || 'request'}: at most ${limit.max} ${limit.unit} are allowed`,
-      { reason: 'too-large' },
-    )
+    throw new KeelsonError('INVALID_ARGUMENT', describeExcess(limit, path), { reason: 'too-large' })
   }
 }
 

@@ -81,12 +81,19 @@ export type SessionHandler<In, Out> = (
 
 /**
  * Inspects a request's protobuf bytes or JSON text before it is decoded. If it objects, it returns
- * a function that refuses the authenticated call by throwing, or lets it pass after all.
+ * a function that refuses the authenticated call by throwing, or lets all or part of it pass.
  */
-export type RequestScreen = (
+export type RequestScreen = <T extends Buffer | string>(
   path: string,
-  encoded: Buffer | string,
-) => ((context: CallContext) => Promise<void>) | undefined
+  encoded: T,
+) => ((context: CallContext) => Promise<ReducedRequest<T> | undefined>) | undefined
+
+/** The part of a unary request that may be decoded. */
+export interface ReducedRequest<T> {
+  readonly encoded: T
+  /** Adds the refusals of the other parts to the handler's response. */
+  complete(response: unknown): unknown
+}
 
 /** Says who calls. Both raise UNAUTHENTICATED; a call without either proof is anonymous. */
 export interface Authenticator {

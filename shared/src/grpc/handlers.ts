@@ -8,6 +8,7 @@ import type {
   CallRunner,
   ForwardingLink,
   IncomingCall,
+  ReducedRequest,
   RequestScreen,
   SessionHandler,
   StreamHandler,
@@ -64,10 +65,11 @@ export async function dispatchCall(
   }
   if (session) return hold(taking, session, { call, end, lane, method })
   let request: unknown
+  let reduced: ReducedRequest<Buffer> | undefined
   try {
     const objection = taking.screen?.(method.path, bytes)
-    if (objection) await calls.answer((_, context) => objection(context), undefined, call)
-    request = method.requestDeserialize(bytes)
+    if (objection) reduced = await calls.answer((_, context) => objection(context), undefined, call)
+    request = method.requestDeserialize(reduced?.encoded ?? bytes)
   } catch (error) {
     if (error instanceof KeelsonError) return end(error)
     return lane.end({ code: CODES.INTERNAL, details: UNREADABLE, trailers: {} })
@@ -81,7 +83,7 @@ export async function dispatchCall(
   try {
     const answer = await calls.answer(unary!, request, call)
     if (addresses) lane.head(200, addresses)
-    lane.answer(answer.bytes)
+    lane.answer(reduced ? method.responseSerialize(reduced.complete(answer.answer)) : answer.bytes)
   } catch (error) {
     end(KeelsonError.from(error))
   }

@@ -9,6 +9,7 @@ import {
   type ForwardOptions,
   type IncomingCall,
   publicStatus,
+  type ReducedRequest,
   type Served,
   type ServedMethod,
   type WebListener,
@@ -118,15 +119,19 @@ async function call(
   reply: Reply,
   incoming: IncomingCall,
 ): Promise<void> {
+  let reduced: ReducedRequest<string> | undefined
   const read = (context: CallContext) =>
-    readMessage(request, method, limits.maxMessageBytes, (text) =>
-      screen?.(method.path, text)?.(context),
-    )
+    readMessage(request, method, limits.maxMessageBytes, async (text) => {
+      reduced = await screen?.(method.path, text)?.(context)
+      return reduced?.encoded ?? text
+    })
   // The message is read where the caller is known, and where what goes wrong is logged.
   if (unary) {
     incoming.onGone(() => reply.isOver() || reply.refuse(callEndedError(incoming)))
-    const answer = async (_: undefined, context: Parameters<typeof unary>[1]) =>
-      writeMessage(method, (await unary(await read(context), context)).answer)
+    const answer = async (_: undefined, context: Parameters<typeof unary>[1]) => {
+      const response = (await unary(await read(context), context)).answer
+      return writeMessage(method, reduced ? reduced.complete(response) : response)
+    }
     const before = process.threadCpuUsage()
     const json = await calls.answer(answer, undefined, incoming)
     return reply.json(200, json, { 'server-timing': `cpu;dur=${cpuMsSince(before)}` })

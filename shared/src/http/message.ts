@@ -13,16 +13,13 @@ export async function readMessage(
   request: WebRequest,
   method: Method<unknown, unknown>,
   limitBytes: number,
-  screen: (text: string) => Promise<void> | undefined,
+  screen: (text: string) => Promise<string>,
 ): Promise<object> {
   const body = await readBody(request, limitBytes)
   const { request: message } = messagesOf(method)
   if (body.length === 0) return message.fromJSON({})
 
-  const text = decodeUtf8(body)
-  await screen(text)
-
-  const value = parse(text)
+  const value = parse(await screen(decodeUtf8(body)))
   const name = `keelson.v1.${method.path.slice(method.path.lastIndexOf('/') + 1)}Request`
   const problem = findFieldProblem(name, value)
   if (problem) throw new KeelsonError('INVALID_ARGUMENT', `in the body ${problem}`)

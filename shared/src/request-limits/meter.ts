@@ -18,6 +18,19 @@ export interface Excess {
   size: number
 }
 
+/** One of the `requests` of a batch, with its position in the encoded message. */
+export interface BatchItem {
+  readonly start: number
+  readonly end: number
+  /** Describes the first limit that it exceeds. */
+  readonly problem: string | undefined
+}
+
+/** The message of a refusal. */
+export function describeExcess({ max, unit }: Limit, path: string): string {
+  return `${path || 'request'}: at most ${max} ${unit} are allowed`
+}
+
 /** The state of one scan. It is a class so that V8 inlines its methods into the scanners' loops. */
 export class Meter {
   readonly excesses = new Map<Limit, Excess>()
@@ -25,6 +38,9 @@ export class Meter {
   readonly path: (string | number)[] = []
   /** The request's own `name` field. */
   name = ''
+  /** Undefined once the request is found too large as a whole, and not only in single items. */
+  items: BatchItem[] | undefined = []
+  private itemProblem: string | undefined
   private valuesLeft = VALUES.max
   private strayValues = 0
 
@@ -32,15 +48,30 @@ export class Meter {
   check(limit: Limit, size: number): void {
     if (size <= limit.max) return
 
+    if (this.path[0] === 'requests' && this.path.length > 1) {
+      this.itemProblem ??= describeExcess(limit, this.pathText())
+    } else {
+      this.items = undefined
+    }
+
     const known = this.excesses.get(limit)
     if (known) {
       known.size = Math.max(known.size, size)
       return
     }
 
-    const steps = this.path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
-    this.excesses.set(limit, { path: steps.join('').slice(1), size })
+    this.excesses.set(limit, { path: this.pathText(), size })
     this.valuesLeft = Math.min(this.valuesLeft, VALUES_AFTER_EXCESS)
+  }
+
+  /** Notes where an entry of the current list was, if that is the list of a batch. */
+  endEntry(index: number, start: number, end: number): void {
+    if (this.path.length !== 1 || this.path[0] !== 'requests') return
+
+    // JSON can repeat the list, and only the last one is decoded.
+    if (index !== this.items?.length) this.items = undefined
+    this.items?.push({ start, end, problem: this.itemProblem })
+    this.itemProblem = undefined
   }
 
   countValue(): void {
@@ -59,6 +90,11 @@ export class Meter {
   /** Whether the current field is the request's own `name`. */
   isAtName(): boolean {
     return this.path.length === 1 && this.path[0] === 'name'
+  }
+
+  private pathText(): string {
+    const steps = this.path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
+    return steps.join('').slice(1)
   }
 
   private abandon(limit: Limit): never {

@@ -51,9 +51,11 @@ function scanField(scan: Scan, rule: FieldRule): void {
       meter.countValue()
       meter.check(rule.items, index + 1)
 
+      const start = scan.at
       meter.path.push(index)
       scanValue(scan, rule)
       meter.path.pop()
+      meter.endEntry(index, start, scan.at)
     }
   } else if (rule.container === 'map' && enter(scan, '{')) {
     for (let count = 1; advance(scan); count++) {

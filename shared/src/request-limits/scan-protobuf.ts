@@ -37,20 +37,21 @@ function scanMessage(scan: Scan, rules: MessageRules, end: number): void {
   const counts: number[] = []
 
   while (reader.pos < end) {
+    const start = reader.pos
     const tag = reader.uint32()
     const valueEnd = enterValue(reader, tag, end)
     const number = tag >>> 3
     const rule = rules.byNumber[number]
 
     meter.countValue()
-    if (rule) counts[number] = scanField(scan, rule, counts[number] ?? 0, valueEnd)
+    if (rule) counts[number] = scanField(scan, rule, counts[number] ?? 0, start, valueEnd)
     else meter.countStray()
     reader.pos = valueEnd
   }
 }
 
 /** Scans one occurrence of a field that has `index` entries so far, and returns the new number. */
-function scanField(scan: Scan, rule: FieldRule, index: number, end: number): number {
+function scanField(scan: Scan, rule: FieldRule, index: number, start: number, end: number): number {
   const { meter, reader } = scan
   let count = index + 1
   meter.path.push(rule.name)
@@ -69,6 +70,7 @@ function scanField(scan: Scan, rule: FieldRule, index: number, end: number): num
     meter.path.push(index)
     scanValue(scan, rule, end)
     meter.path.pop()
+    meter.endEntry(index, start, end)
   }
 
   meter.path.pop()
