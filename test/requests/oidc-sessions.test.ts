@@ -69,6 +69,25 @@ it("refuses a session at the cluster's limit", () => {
   expect(() => decideCreateOidcSession(full, command)).toThrow('limit of 10000')
 })
 
+it('lets everyone else sign in while one tenant is at its limit', async () => {
+  for (const name of ['shop', 'shop-web', 'bank']) {
+    await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  }
+  const sessions = Array.from({ length: 10_000 }, (_, n) =>
+    sessionOf(`${n}`, { oidcSubject: `${n}`, tenant: 'shop' }),
+  )
+  const full: StateView = Object.create(cluster.state, { userTokens: { value: sessions } })
+  const { admission } = cluster.term()
+
+  function attempt(fields: Partial<UserToken>): void {
+    const session = sessionOf('new', fields)
+    decideCreateOidcSession(full, admission.plain('CreateOidcSession', 'user/ada', { session }))
+  }
+
+  expect(() => attempt({ tenant: 'shop' })).toThrow('tenant "shop" has reached its limit')
+  for (const fields of [{}, { tenant: 'bank' }, { tenant: 'shop-web' }]) attempt(fields)
+})
+
 it('removes sessions that have expired or lost their provider', async () => {
   await signIn('short')
   await signIn('long', { expiresAt: cluster.clock.now() + 3_600_000 })

@@ -28,6 +28,8 @@ export function createRateLimit(
   const clock = createSteadyClock(wall)
   /** By top-level tenant and tenant, when each bucket will be full again. */
   const groups = new Map<string, Map<string, number>>()
+  /** The same by tenant, if each had the whole rate. */
+  const ownFullAt = new Map<string, number>()
   return (context) => {
     const tenant = tenantOf(context)
     if (tenant === undefined || perSecond === 0) return undefined
@@ -43,15 +45,24 @@ export function createRateLimit(
     }
 
     const busyTenants = fullAt.size + (fullAt.has(tenant) ? 0 : 1)
-    const next = (fullAt.get(tenant) ?? now) + (busyTenants * 1_000) / rate
+    const next = Math.min(
+      (fullAt.get(tenant) ?? now) + (busyTenants * 1_000) / rate,
+      now + BURST_MS + MAX_DELAY_MS,
+    )
     const delayMs = Math.round(next - now - BURST_MS)
     if (delayMs > 0) onLimited(tenant)
-    if (delayMs > MAX_DELAY_MS)
+
+    // Busy relatives slow a tenant down, but only its own calls can get it refused.
+    const own = `${group} ${tenant}`
+    const ownNext = Math.max(ownFullAt.get(own) ?? now, now) + 1_000 / rate
+    if (Math.round(ownNext - now - BURST_MS) > MAX_DELAY_MS)
       throw new KeelsonError(
         'RESOURCE_EXHAUSTED',
         `tenant "${tenant}" exceeds its rate limit of ${rate} requests per second`,
         { reason: 'rate-limited', details: ['nothing was changed; try again in a few seconds'] },
       )
+
+    ownFullAt.set(own, ownNext)
     fullAt.set(tenant, next)
     return delayMs > 0 ? sleep(clock, delayMs, context.signal) : undefined
   }

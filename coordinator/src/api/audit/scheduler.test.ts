@@ -94,3 +94,17 @@ it('gives many descendants the request rate of one tenant', async () => {
   stop.abort()
   await floods
 })
+
+it('refuses no tenant for the requests of its relatives', async () => {
+  const clock = createFakeClock()
+  const limit = createRateLimit(clock, 10, ignore)
+
+  // Each sends its burst, and all that may wait.
+  const calls = ['shop', 'shop-a', 'shop-b'].flatMap((tenant) =>
+    Array.from({ length: 150 }, () => limit(callOf(tenant))),
+  )
+  expect(() => limit(callOf('shop-b'))).toThrow('exceeds its rate limit')
+
+  await clock.advance(5_000)
+  await Promise.all(calls)
+})

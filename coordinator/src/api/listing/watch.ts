@@ -53,14 +53,16 @@ export async function* watch<T extends WatchedRecord>(
       `revision ${from} is in the future, the newest is ${newest}`,
     )
   yield { type: 'Bookmark', item: undefined, resourceVersion: from }
+  let isBehind = from < newest
   for await (const { revision, changes } of pipeline.feed.follow(from, signal)) {
     const steps = changes.flatMap((change) => stepsOf(change, options))
     // A client that resumes in the middle of a transaction must get all of it again.
     for (const [index, step] of steps.entries())
       yield { ...step, resourceVersion: index === steps.length - 1 ? revision : revision - 1 }
     // Tells a resumed watch that it has caught up.
-    if (revision === newest && steps.length === 0)
+    if (isBehind && revision >= newest && steps.length === 0)
       yield { type: 'Bookmark', item: undefined, resourceVersion: revision }
+    isBehind = revision < newest
   }
 }
 

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { KeelsonError } from '@keelson/shared/errors'
+import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, vi } from 'vitest'
 import { type Change, type Commit, createFeed, type Pipeline } from '../../store/commit/index.ts'
 import { followAsTenant } from './tenant-feed.ts'
@@ -17,8 +18,9 @@ it("filters once for all watches, and keeps a slow one through others' changes",
     changes: changes.filter(({ id }) => id === 'bank'),
   }))
   const reader = { tenant: 'bank', filter, takeTurn: undefined }
+  const source = { clock: createFakeClock(), pipeline: { feed, state } as unknown as Pipeline }
   const follow = (): AsyncGenerator<Commit> =>
-    followAsTenant({ feed, state } as unknown as Pipeline, reader, 0, new AbortController().signal)
+    followAsTenant(source, reader, 0, new AbortController().signal)
 
   await change('bank')
   const [slow, other] = [follow(), follow()]

@@ -135,8 +135,8 @@ function seenChanges(state: StateView, tenant: string): (commit: Commit) => Comm
 }
 
 /** The stream of changes with those that a tenant sees. */
-function partOfFeed({ pipeline }: Term, tenant: string, { takeTurn }: ScheduledContext): Feed {
-  const { feed, state } = pipeline
+function partOfFeed(term: Term, tenant: string, { takeTurn }: ScheduledContext): Feed {
+  const { feed, state } = term.pipeline
   return {
     subscribe(subscriber) {
       const seen = seenChanges(state, tenant)
@@ -144,7 +144,7 @@ function partOfFeed({ pipeline }: Term, tenant: string, { takeTurn }: ScheduledC
     },
     follow(revision, signal) {
       const reader = { tenant, takeTurn, filter: seenChanges(state, tenant) }
-      return followAsTenant(pipeline, reader, revision, signal)
+      return followAsTenant(term, reader, revision, signal)
     },
   }
 }
