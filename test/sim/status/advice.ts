@@ -23,7 +23,9 @@ const ACTIONS: readonly (readonly [RegExp, Action])[] = [
   [/^node delete (\S+) --lost$/, deleteIfDestroyed],
   [/^node restore (\S+)$/, (run, node) => send(run, 'RestoreNode', { node })],
   [/^operation cancel (\S+)$/, (run, name) => send(run, 'CancelOperation', { name })],
-  [/^vm move (\S+)$/, (run, name) => send(run, 'MoveVirtualMachine', { name, toNode: '' })],
+  [/^vm move (\S+)(?: --(allow-restart|with-local-disks))?$/, moveVm],
+  [/^vm stop (\S+)$/, stopVm],
+  [/^vm unrescue (\S+)$/, (run, name) => send(run, 'UnrescueVirtualMachine', { name })],
   [
     /^vm delete (\S+) --force$/,
     (run, name) => send(run, 'DeleteVirtualMachine', { name, keepVolumes: false, force: true }),
@@ -65,6 +67,20 @@ async function send<T extends Command['type']>(
 ): Promise<void> {
   const isAccepted = await request(world, ({ admission }) => admission.plain(type, ACTOR, fields))
   world.note(`ADVICE ${type} ${isAccepted ? 'accepted' : 'refused'} ${JSON.stringify(fields)}`)
+}
+
+function moveVm(run: Run, name: string, flag: string): Promise<void> {
+  return send(run, 'MoveVirtualMachine', {
+    name,
+    toNode: '',
+    ...(flag === 'allow-restart' && { allowRestart: true }),
+    ...(flag === 'with-local-disks' && { withLocalDisks: true }),
+  })
+}
+
+function stopVm(run: Run, name: string): Promise<void> {
+  const unchanged = { setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
+  return send(run, 'UpdateVirtualMachine', { ...unchanged, name, runPolicy: 'Halted' })
 }
 
 /** The advice applies only to a node that is off, so the administrator makes sure of that. */
