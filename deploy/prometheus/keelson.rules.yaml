@@ -167,7 +167,7 @@ groups:
             {{ $value }} resyncs have made no progress for 30 minutes.
           command: keelson volume resync
       - alert: KeelsonPoolNotReady
-        expr: min by (node, pool) (keelson_pool_ready) == 0
+        expr: min by (node, pool) (keelson_pool_ready) == 0 unless on (node) keelson_node_online == 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -160,3 +160,19 @@ it.each([
   const summary = `Tenant shop ${verdict} its quota`
   expect(await cluster.findings()).toMatchObject([{ summary, effect }])
 })
+
+it('does not call the pool of an offline node ready', async () => {
+  await using cluster = await startCluster()
+  await powerOff(cluster, 0)
+
+  const conditions = expect.arrayContaining([
+    expect.objectContaining({ type: 'Ready', reason: 'NodeOffline' }),
+  ])
+  const [name] = cluster.state.nodeIndex.poolsOn('n0')
+  expect(Object.values(await cluster.call('GetStoragePool', { name }))).toMatchObject([
+    { status: { conditions } },
+  ])
+  expect(await cluster.call('GetClusterStatus', {})).toMatchObject({
+    status: { counts: { 'pools.ready': 3n, 'pools.offline': 1n } },
+  })
+})

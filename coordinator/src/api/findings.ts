@@ -7,7 +7,7 @@ import type { Term } from './term.ts'
 
 /** The list that the cluster status, the metrics and notifications share. */
 export function collectFindings(
-  { controllers, dispatcher, pipeline, whole }: Term,
+  { controllers, dispatcher, pipeline, unreadyApps, whole }: Term,
   store: StoreStatus,
   times: { readonly now: number; readonly caExpiresAt: number },
 ): readonly Finding[] {
@@ -18,6 +18,7 @@ export function collectFindings(
   return findingsOf(pipeline.state, {
     ...times,
     members,
+    unreadyApps,
     missingCoordinators: missing,
     separateClusters: store.separateClusters,
     syncFaults: dispatcher.faults(),

@@ -13,6 +13,7 @@ import type { StateView } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import type { Store } from '../store/index.ts'
 import type { AuditLog } from '../telemetry/audit/index.ts'
+import type { UnreadyApp } from '../telemetry/findings/index.ts'
 import type { LayerConnections } from './kubernetes-client/index.ts'
 
 /** Everything of one term. */
@@ -30,6 +31,8 @@ export interface Term {
   readonly audit?: AuditLog
   /** Requests that the rate limit has delayed or refused, by tenant. Absent on a standby. */
   readonly rateLimited?: Map<string, number>
+  /** By ID, as `apps/monitor.ts` last saw them. Absent on a standby. */
+  readonly unreadyApps?: Map<string, UnreadyApp>
   /** When it began to serve. */
   readonly servingSince: number
   /** Whether it is only what was last known of a cluster that this coordinator does not lead. */

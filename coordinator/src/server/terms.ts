@@ -305,6 +305,7 @@ async function startTerm(
       audit,
       clock,
       rateLimited: new Map(),
+      unreadyApps: new Map(),
       store,
       pipeline,
       dispatcher,

@@ -91,6 +91,8 @@ function overview(cluster: ClusterStatus, nowMs: number): Field[] {
     storeMembers.length > 0 ? `, ${healthy} of ${storeMembers.length} members healthy` : ''
 
   return [
+    ['Serving since', cluster.leader && timeAndAge(cluster.servingSince, nowMs)],
+    ['CA expires', timestamp(cluster.caExpiresAt)],
     ['Coordinators', known > 0 ? `${coordinators.length} of ${known} running` : ''],
     [
       'Store',

@@ -9,7 +9,7 @@ import type { Clock } from '@keelson/shared/runtime'
 import { createTable, type ReadonlyTable } from '../../state/index.ts'
 import { tenantOf } from '../tenancy/index.ts'
 import type { Term } from '../term.ts'
-import { forwardToLayer } from './kubernetes-layer.ts'
+import { forwardToLayer } from './forward.ts'
 
 /** Apps by "tenant-shop/Postgres/db". */
 export interface AppList {
@@ -37,7 +37,7 @@ export function createAppList(clock: Clock): AppList {
       const tenant = tenantOf(context) ?? ''
       const before = by.get(tenant)
       if (before && clock.now() - before.at < FRESH_MS) return before.apps
-      const told = { at: clock.now(), apps: readAll(term, context) }
+      const told = { at: clock.now(), apps: readAllApps(term, context) }
       by.set(tenant, told)
       told.apps.catch(() => by.delete(tenant))
       return told.apps
@@ -49,7 +49,7 @@ export function createAppList(clock: Clock): AppList {
 }
 
 /** Fetches page by page, because a message holds only a few thousand apps. */
-async function readAll(term: Term, context: CallContext): Promise<ReadonlyTable<App>> {
+export async function readAllApps(term: Term, context: CallContext): Promise<ReadonlyTable<App>> {
   const table = createTable<App>()
   let pageToken = ''
   do {

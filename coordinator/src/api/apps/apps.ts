@@ -14,7 +14,7 @@ import { paginateTable, parseListQuery } from '../listing/index.ts'
 import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 import { createAppList } from './app-list.ts'
-import { forwardToLayer } from './kubernetes-layer.ts'
+import { forwardToLayer } from './forward.ts'
 
 /** A message can hold more, but Kubernetes cannot. */
 const LARGEST_SPEC_CHARACTERS = 1_000_000

@@ -145,5 +145,14 @@ function counts(state: StateView): Record<string, number> {
       result[`${kind}.${phase.toLowerCase()}`] = count
   for (const [phase, count] of countByPhase(state.virtualMachines))
     result[`vms.${phase.toLowerCase()}`] = count
+
+  const offlinePools = [...state.pools.values()].filter(
+    ({ spec, status }) =>
+      status.phase === 'Ready' && state.nodes.get(spec.node)?.status.phase === 'Offline',
+  ).length
+  if (offlinePools > 0) {
+    result['pools.ready']! -= offlinePools
+    result['pools.offline'] = offlinePools
+  }
   return result
 }

@@ -117,12 +117,17 @@ export function createLayerConnections(clock: Clock): LayerConnections {
         ),
       )
       waiting.set(id, { from: call, owner, reject, resolve, timer })
-      if (!call.offer({ ...question, id })) {
+      try {
+        if (!call.offer({ ...question, id })) {
+          throw new KeelsonError(
+            'RESOURCE_EXHAUSTED',
+            'the Kubernetes layer has stopped reading requests',
+          )
+        }
+      } catch (error) {
+        // Nobody awaits the promise, so it must not be rejected later.
         end(id)
-        throw new KeelsonError(
-          'RESOURCE_EXHAUSTED',
-          'the Kubernetes layer has stopped reading requests',
-        )
+        throw error
       }
       return promise
     },

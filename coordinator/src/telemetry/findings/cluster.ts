@@ -10,6 +10,7 @@ import {
   revokedNodes,
 } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
+import type { UnreadyApp } from './apps.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
 
@@ -32,6 +33,7 @@ export interface ControlPlaneStatus {
   }[]
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
+  readonly unreadyApps?: ReadonlyMap<string, UnreadyApp> | undefined
   /** Records that cannot be exchanged with their nodes. */
   readonly syncFaults?: readonly FindingCase[]
   /** Absent on a standby, and until a new leader has checked all resources. */

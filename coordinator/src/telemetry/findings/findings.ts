@@ -5,6 +5,7 @@
 
 import type { Finding } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
+import { appFinding } from './apps.ts'
 import { backupFindings } from './backups.ts'
 import { type ExplainedGroup, explainFindings } from './causes.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
@@ -56,6 +57,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...networkFindings(state),
     ...clusterFindings(state, around),
     ...backupFindings(state, around.now),
+    appFinding(around.unreadyApps, around.now),
     ...tenantFindings(state),
     ...isolationFindings(state),
     ...recoveryFindings(state),

@@ -1,4 +1,5 @@
 /** Findings: the list of problems that need an administrator. */
 
+export type { UnreadyApp } from './apps.ts'
 export type { ControlPlaneStatus } from './cluster.ts'
 export * from './findings.ts'

@@ -263,7 +263,9 @@ function storageMetrics(state: StateView): readonly Metric[] {
     gauge(
       'pool_ready',
       'Whether the pool can be used.',
-      each(({ status }) => Number(status.phase === 'Ready')),
+      each(({ spec, status }) =>
+        Number(status.phase === 'Ready' && state.nodes.get(spec.node)?.status.phase !== 'Offline'),
+      ),
     ),
     gauge(
       'pool_encrypted',

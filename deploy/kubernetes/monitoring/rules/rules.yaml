@@ -182,7 +182,7 @@ spec:
             summary: "{{ $value }} resyncs have made no progress for 30 minutes."
             command: keelson volume resync
         - alert: KeelsonPoolNotReady
-          expr: min by (node, pool) (keelson_pool_ready) == 0
+          expr: min by (node, pool) (keelson_pool_ready) == 0 unless on (node) keelson_node_online == 0
           for: 5m
           labels:
             severity: warning

@@ -1,6 +1,12 @@
 /** Defines the API resource for storage pools. */
 import { poolCodec } from '@keelson/shared/codec'
-import { whyPoolClosed } from '@keelson/shared/model'
+import {
+  type Condition,
+  type Node,
+  type StoragePool,
+  setCondition,
+  whyPoolClosed,
+} from '@keelson/shared/model'
 import { provisionableBytes } from '../../../placement/index.ts'
 import { poolId } from '../../../state/index.ts'
 import { findNode, findPool } from '../../common/lookup.ts'
@@ -28,11 +34,12 @@ export const pools = defineResource({
     'status.availableBytes',
     'status.closed',
     'status.nodeOffline',
+    'status.conditions',
   ],
   present(pool, { state }) {
     const sums = state.nodeIndex.candidate(poolId(pool.spec.node, pool.meta.name))
     const closed = whyPoolClosed(pool)
-    const nodeOffline = state.nodes.get(pool.spec.node)?.status.phase === 'Offline'
+    const node = state.nodes.get(pool.spec.node)
     return {
       ...pool,
       status: {
@@ -41,8 +48,21 @@ export const pools = defineResource({
         replicaCount: sums?.replicaCount ?? 0,
         ...(sums && { availableBytes: Math.max(0, provisionableBytes(sums)) }),
         ...(closed !== undefined && { closed }),
-        ...(nodeOffline && { nodeOffline }),
+        ...(node?.status.phase === 'Offline' && {
+          nodeOffline: true,
+          conditions: conditionsWhileOffline(pool, node),
+        }),
       },
     }
   },
 })
+
+/** The phase stays as last reported, because released clients know no other. */
+function conditionsWhileOffline(pool: StoragePool, { meta, status }: Node): readonly Condition[] {
+  const { conditions, phase } = pool.status
+  if (phase !== 'Ready') return conditions
+
+  const message = `node ${meta.name} is offline`
+  const ready = { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message } as const
+  return setCondition(conditions, ready, status.offlineSince ?? meta.createdAt)
+}
