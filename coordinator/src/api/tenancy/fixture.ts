@@ -78,6 +78,7 @@ export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluste
   const layers = createLayerConnections(clock)
   const term = {
     admission,
+    clock,
     layers,
     pipeline,
     servingSince: 0,
