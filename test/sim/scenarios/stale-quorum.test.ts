@@ -85,3 +85,33 @@ it.each(['a replica', 'the coordinator'])('resumes a rebooted diskless writer wi
     expect(host('n4').replicated.list()[0]?.role).toBe('Primary')
   }),
 )
+
+it.each(['reports once', 'is silent'])(
+  'trusts no vote of a restored replica that has moved to a writer that %s',
+  (kind) =>
+    runScenario({}, async (scenario) => {
+      const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
+      const replicas = () => state().volumes.get('v')!.status.replicas
+      await createVolume('v', { replicas: 2 })
+      const [stale = '', fromNode = '', toNode = ''] = replicas().map(({ node }) => node)
+      const backup = world.disk.clone()
+
+      await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+      await until(() => replicas().some((one) => one.node === fromNode && one.role !== 'Diskful'))
+      await run('AttachVolume', { ...ATTACH, node: toNode })
+      await untilWritten(scenario)
+
+      if (kind === 'is silent') faults.cutControl(toNode)
+      faults.cutControl(stale)
+      faults.restore(backup)
+      await wait(3_000)
+      faults.cutReplication(stale)
+      await untilWritten(scenario)
+      faults.powerOff(toNode)
+      faults.repair((nodes) => nodes.includes(stale))
+      await wait(30_000)
+
+      expect(host(stale).replicated.list()[0]?.quorum).toBe(true)
+      expect((await attempt('AttachVolume', { ...ATTACH, node: stale }))?.reason).toBe('in-use')
+    }),
+)

@@ -9,6 +9,7 @@ import {
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { dataReplicas } from './preconditions.ts'
 
 /** Whether the node of the replica exchanges data with another, as it says. */
 export function isConnected({ replication }: Replica, node: string): boolean {
@@ -84,6 +85,17 @@ export function unsentBytes(replica: Replica, node: string): number {
   if (last.replication?.disk !== 'UpToDate' || isConnected(last, node)) return 0
 
   return outOfSyncBytes(last, node)
+}
+
+/** Whether a data replica has lost its disk. DRBD still counts its vote, but can compare nothing. */
+export function hasVoterWithoutDisk(volume: Volume): boolean {
+  const copies = dataReplicas(volume)
+
+  return copies.some(
+    ({ node, phase, replication }) =>
+      (phase === 'Failed' && replication?.disk !== 'UpToDate') ||
+      copies.some((peer) => linkTo(peer, node)?.disk === 'Diskless'),
+  )
 }
 
 function linkTo({ replication }: Replica, node: string): PeerState | undefined {

@@ -204,6 +204,17 @@ it('trusts two of three replicas after a power cut, although one resyncs', async
   expect(heal(cluster)).toBeDefined()
 })
 
+it('trusts no quorum that depends on a replica whose disk has failed', async () => {
+  const cluster = await attachedOnA('three replicas')
+  report(cluster, 'b', { without: 'ac', quorum: false })
+  report(cluster, 'c', { without: 'b', disk: 'Diskless' })
+  await loseA(cluster)
+  report(cluster, 'c', { without: 'a', disk: 'Diskless' })
+  report(cluster, 'b', { without: 'a' })
+
+  await expect(cluster.script('volume attach v --node b')).rejects.toThrow('confirm-off a')
+})
+
 it('names the way out if a move on DRBD 8.4 has disconnected the only survivor', async () => {
   const cluster = await prepareCluster({ layout: 'DRBD 8.4' })
   await cluster.script('volume move v --from b --to d', 'operation cancel volume/v')

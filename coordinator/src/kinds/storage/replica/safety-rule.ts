@@ -10,7 +10,7 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
-import { isConnected, seesUpToDate } from './connections.ts'
+import { hasVoterWithoutDisk, isConnected, seesUpToDate } from './connections.ts'
 import { isJudgedAfter, isVouchedFor, judgeReplicas, withCurrent } from './current-replicas.ts'
 import { afterAttach, confirmWriters, lacksOwnData } from './diskless-writers.ts'
 import { withNewEpoch } from './epochs.ts'
@@ -167,6 +167,7 @@ function mayWriteToMinority(volume: Volume): boolean {
   const active = writers.filter(({ wasOutvoted }) => !wasOutvoted)
   if (active.some(({ node }) => lacksOwnData(volume, node))) return true
 
+  if (active.length > 0 && hasVoterWithoutDisk(volume)) return true
   return active.some((writer) => members.some((one) => reportsLaggingVoter(one, writer)))
 }
 

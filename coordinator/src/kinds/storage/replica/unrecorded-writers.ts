@@ -2,10 +2,10 @@
  * A restored cluster state does not know who has written since its backup. An attach therefore
  * waits for the nodes that could have, or for an administrator's decision.
  */
-import { setCondition, type Volume } from '@keelson/shared/model'
+import { type Replica, setCondition, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
-import { dataReplicas } from './preconditions.ts'
+import { hasVoterWithoutDisk } from './connections.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 import { withStatus } from './volume-record.ts'
 
@@ -55,9 +55,10 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
   }
 
   // With quorum, DRBD itself keeps a silent node from writing beside this one.
-  if (needsQuorum(state, volume)) return
+  // A missing disk voids that: the replica may have moved to the recorded tiebreaker.
+  if (needsQuorum(state, volume) && !hasVoterWithoutDisk(volume)) return
 
-  for (const { node: other } of dataReplicas(volume)) {
+  for (const { node: other } of volume.status.replicas.filter(mayHaveDisk)) {
     if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other))
       continue
 
@@ -67,4 +68,8 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
       `if ${other} is powered off: keelson node confirm-off ${other}`,
     )
   }
+}
+
+function mayHaveDisk({ phase, role }: Replica): boolean {
+  return role !== 'Diskless' && phase !== 'Deleting'
 }
