@@ -1,27 +1,42 @@
 /** Parses YAML and JSON input, and reports syntax errors by line. */
-import type { Document } from 'yaml'
+import type { Document, Scalar } from 'yaml'
 import { usageError } from '../errors/index.ts'
 import { readText } from './text.ts'
 
+/** Replaces a number or Boolean. `text` is how it was typed, and `section` its mapping's key. */
+export type ScalarReviver = (value: unknown, text: string, section: unknown) => unknown
+
 /** The value of a YAML or JSON file; a usage error says in which line it is neither. */
-export async function readDocument(path: string, shown: string = path): Promise<unknown> {
-  return parseText(await readText(path, shown), shown)
+export async function readDocument(
+  path: string,
+  shown: string = path,
+  revive?: ScalarReviver,
+): Promise<unknown> {
+  return parseText(await readText(path, shown), shown, revive)
 }
 
 // Its own search for repeated keys takes minutes for a file that is within the limit.
 const OPTIONS = { prettyErrors: false, uniqueKeys: false, merge: true } as const
 
 /** The value of a YAML or JSON text; a usage error says in which line of `shown` it is neither. */
-export async function parseText(text: string, shown: string): Promise<unknown> {
+export async function parseText(
+  text: string,
+  shown: string,
+  revive?: ScalarReviver,
+): Promise<unknown> {
   const yaml = await import('yaml')
-  return contentOf(yaml.parseDocument(text, OPTIONS), yaml, text, shown)
+  return contentOf(yaml.parseDocument(text, OPTIONS), yaml, text, shown, revive)
 }
 
 /** Parses multi-document YAML, omitting empty documents. */
-export async function parseTexts(text: string, shown: string): Promise<unknown[]> {
+export async function parseTexts(
+  text: string,
+  shown: string,
+  revive?: ScalarReviver,
+): Promise<unknown[]> {
   const yaml = await import('yaml')
   const documents = yaml.parseAllDocuments(text, OPTIONS) as Document.Parsed[]
-  const values = documents.map((document) => contentOf(document, yaml, text, shown))
+  const values = documents.map((document) => contentOf(document, yaml, text, shown, revive))
   return values.filter((value) => value !== null && value !== undefined)
 }
 
@@ -30,7 +45,10 @@ function contentOf(
   yaml: typeof import('yaml'),
   text: string,
   shown: string,
+  revive: ScalarReviver | undefined,
 ): unknown {
+  keepTypedText(document, yaml, revive)
+
   const [problem = repeatedKey(document, yaml)] = document.errors
   if (problem) {
     const place = placeOf(text, problem.pos[0], shown)
@@ -41,6 +59,26 @@ function contentOf(
   } catch (error) {
     throw usageError(`${shown}: ${(error as Error).message}`)
   }
+}
+
+/** Keys are text in every file, so 1.10 and 0421 must not become 1.1 and 421. */
+function keepTypedText(
+  document: Document.Parsed,
+  { isPair, visit }: typeof import('yaml'),
+  revive: ScalarReviver | undefined,
+): void {
+  visit(document, {
+    Scalar(position, node, ancestors) {
+      const { source, value } = node
+      const isConverted = typeof value === 'number' || typeof value === 'boolean'
+      if (!isConverted || source === undefined || !ancestors.some(isPair)) return
+
+      const owner = ancestors.at(-3)
+      const section = isPair(owner) ? (owner.key as Scalar | null)?.value : undefined
+      if (position === 'key') node.value = source
+      else if (revive) node.value = revive(value, source, section)
+    },
+  })
 }
 
 /** Characters that are invisible in the error's line, but that YAML treats as text. */

@@ -51,15 +51,17 @@ export async function readManifests(
   paths: readonly string[],
   nouns: readonly ManifestKind[],
 ): Promise<{ manifests: Manifest[]; settings: SettingsSection[] }> {
+  const { resolveUnquoted, unquoted } = await import('@keelson/shared/fields')
   const manifests: Manifest[] = []
   const settings: SettingsSection[] = []
   for (const shown of (await Promise.all(paths.map((path) => filesOf(directory, path)))).flat()) {
     const path = shown === '-' ? '/dev/stdin' : resolve(directory, shown)
-    const documents = await parseTexts(await readText(path, shown), shown)
+    const documents = await parseTexts(await readText(path, shown), shown, unquoted)
     const resources = documents.map((document) => {
       if (!isGroup(document) || 'kind' in document) return document
       const { settings: content, ...others } = document
-      if (content !== undefined) settings.push({ shown, content })
+      if (content !== undefined)
+        settings.push({ shown, content: resolveUnquoted(undefined, content) })
       return others
     })
     manifests.push(...(await manifestsIn(resources, shown, nouns)))
@@ -89,7 +91,8 @@ export async function parseManifests(
   shown: string,
   nouns: readonly ManifestKind[],
 ): Promise<Manifest[]> {
-  return manifestsIn(await parseTexts(text, shown), shown, nouns)
+  const { unquoted } = await import('@keelson/shared/fields')
+  return manifestsIn(await parseTexts(text, shown, unquoted), shown, nouns)
 }
 
 async function manifestsIn(
@@ -148,10 +151,15 @@ function manifestOf(
   noun: ManifestKind,
   value: unknown,
   shown: string,
-  { findFieldProblem, expandEnumNames, withPlainSizes }: typeof import('@keelson/shared/fields'),
+  {
+    findFieldProblem,
+    expandEnumNames,
+    resolveUnquoted,
+    withPlainSizes,
+  }: typeof import('@keelson/shared/fields'),
 ): Manifest {
   const message = `keelson.v1.${noun.resource}`
-  const plain = (withPlainSizes(message, value) ?? {}) as Values
+  const plain = (withPlainSizes(message, resolveUnquoted(message, value)) ?? {}) as Values
   const { meta = {}, spec = {}, status: _, apiVersion: __, ...others } = plain
   const problem = findFieldProblem(message, { meta, spec, ...others })
   const { name, labels, tenant } = (meta ?? {}) as Values

@@ -6,3 +6,4 @@ export { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf
 export { descriptors, requestTypeOf, typeOf } from './contract.ts'
 export * from './fields.ts'
 export * from './path.ts'
+export * from './unquoted.ts'

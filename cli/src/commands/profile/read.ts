@@ -19,7 +19,12 @@ import { decodeProfileSpec } from './kind.ts'
 
 /** Reads a profile; INVALID_ARGUMENT with every mistake in it. */
 export async function readProfileFile({ terminal }: Session, file: string): Promise<ProfileFile> {
-  return checkProfileFile(await readDocument(resolve(terminal.directory, file), file), file)
+  const document = await readDocument(
+    resolve(terminal.directory, file),
+    file,
+    (value, text, section) => (section === 'labels' || section === 'metadata' ? text : value),
+  )
+  return checkProfileFile(document, file)
 }
 
 /** Every profile that was created, then those of the library. */

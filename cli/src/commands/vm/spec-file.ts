@@ -16,17 +16,19 @@ export interface SpecFile {
  * naming the first unknown field.
  */
 export async function readSpec(directory: string, file: string): Promise<SpecFile> {
-  const whole = await readDocument(resolve(directory, file), file)
-  const vm = partOf(whole, 'virtualMachine')
-  const document = vm === undefined ? whole : partOf(vm, 'spec')
-  const version = partOf(partOf(vm, 'meta'), 'resourceVersion')
   // It reads the whole contract, which other verbs need not wait for.
-  const { findFieldProblem, expandEnumNames } = await import('@keelson/shared/fields')
-  const problem = findFieldProblem('keelson.v1.VirtualMachineSpec', document)
+  const fields = await import('@keelson/shared/fields')
+  const whole = await readDocument(resolve(directory, file), file, fields.unquoted)
+  const vm = partOf(whole, 'virtualMachine')
+  const written = vm === undefined ? whole : partOf(vm, 'spec')
+
+  const message = 'keelson.v1.VirtualMachineSpec'
+  const document = fields.withPlainSizes(message, fields.resolveUnquoted(message, written))
+  const problem = fields.findFieldProblem(message, document)
   if (problem !== undefined) throw usageError(`${file} is not a valid VM spec: ${problem}`)
-  const spec = VirtualMachineSpec.fromJSON(
-    expandEnumNames('keelson.v1.VirtualMachineSpec', document),
-  )
+  const spec = VirtualMachineSpec.fromJSON(fields.expandEnumNames(message, document))
+
+  const version = partOf(partOf(vm, 'meta'), 'resourceVersion')
   // An editor may have taken the quotes away.
   const isVersion = /^\d+$/.test(String(version))
   return { spec, resourceVersion: isVersion ? BigInt(String(version)) : 0n }

@@ -1,4 +1,6 @@
 /** `keelson placement policy set`: replace a placement policy from a YAML file. */
+
+import { resolve } from 'node:path'
 import {
   type GuaranteeCheck,
   PlacementPolicy,
@@ -34,7 +36,7 @@ export const set = defineVerb({
     'placement policy set --file policy.yaml --dry-run',
   ],
   async run({ flags, session }) {
-    const policy = await readPolicy(flags.file)
+    const policy = await readPolicy(flags.file, session.terminal.directory)
     const client = await session.client()
     const response = await client.call(PlacementServiceService.setPolicy, {
       policy,
@@ -46,12 +48,15 @@ export const set = defineVerb({
 })
 
 /** The policy of a YAML or JSON file; a usage error for what is none. */
-export async function readPolicy(path: string): Promise<PlacementPolicy> {
-  const value = await readDocument(path)
+export async function readPolicy(path: string, directory = '.'): Promise<PlacementPolicy> {
+  // It reads the whole contract, which other verbs need not wait for.
+  const { findFieldProblem, expandEnumNames, resolveUnquoted, unquoted } = await import(
+    '@keelson/shared/fields'
+  )
+  const written = await readDocument(resolve(directory, path), path, unquoted)
+  const value = resolveUnquoted('keelson.v1.PlacementPolicy', written)
   if (value === null || typeof value !== 'object' || Array.isArray(value))
     throw usageError(`${path} has no policy in it`)
-  // It reads the whole contract, which other verbs need not wait for.
-  const { findFieldProblem, expandEnumNames } = await import('@keelson/shared/fields')
   const problem = findFieldProblem('keelson.v1.PlacementPolicy', value)
   if (problem !== undefined) throw usageError(`${path}: ${problem}`)
   const { guarantees, ...policy } = expandEnumNames('keelson.v1.PlacementPolicy', value) as {

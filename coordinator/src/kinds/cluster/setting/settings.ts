@@ -3,6 +3,7 @@
  * so a new setting needs only an entry here.
  */
 
+import { parseMemory } from '@keelson/shared/model'
 import { DEFAULT_FAILOVER_AFTER_MS } from '@keelson/shared/node-items'
 import {
   isTransitEncryptionOn,
@@ -177,7 +178,7 @@ export const SETTINGS = {
   vmMemoryBytes: defineSetting({
     name: 'vm.memory',
     description: 'Memory of new VMs from an image',
-    type: size('16MiB', '64TiB'),
+    type: size('16MiB', '64TiB', parseMemory),
     default: 2 ** 31,
   }),
   vmNetwork: defineSetting({

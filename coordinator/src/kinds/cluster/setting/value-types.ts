@@ -71,13 +71,17 @@ export function identifier(accepts: string): ValueType<string> {
 }
 
 /** A size in whole MiB within inclusive limits, stored in bytes. */
-export function size(min: string, max: string): ValueType<number> {
+export function size(
+  min: string,
+  max: string,
+  parseBytes: (text: string) => number = parseSize,
+): ValueType<number> {
   const [MIB, GIB] = [2 ** 20, 2 ** 30]
   return {
     accepts: `a size from ${min} to ${max}, in whole MiB`,
     parse(text) {
       try {
-        const bytes = parseSize(text)
+        const bytes = parseBytes(text)
         return bytes % MIB === 0 ? within(bytes, parseSize(min), parseSize(max)) : undefined
       } catch {
         return undefined

@@ -9,6 +9,7 @@ import {
   type DeviceDemand,
   formatSize,
   MAX_ITEMS,
+  parseMemory,
   type VirtualMachineDisk,
   type VirtualMachineInterface,
   type VirtualMachineSpec,
@@ -111,6 +112,8 @@ export function checkCompute(compute: ComputeDemand, path: string): void {
       `${path}.memory_bytes`,
       `${memoryBytes} is not between 1 MiB and ${formatSize(MOST_MEMORY_BYTES)}`,
     )
+  // A manifest's "memoryBytes: 4096" gets the same hint as the flag.
+  withFieldPath(`${path}.memory_bytes`, () => parseMemory(String(memoryBytes)))
   if (memoryBytes % unitBytes !== 0)
     refuseField(
       `${path}.memory_bytes`,
