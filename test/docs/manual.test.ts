@@ -1,40 +1,20 @@
 /** Checks the written pages without a cluster, and the Markdown helpers behind `make check`. */
-import { nouns } from '@keelson/cli/commands'
-import { runProgram } from '@keelson/cli/program'
 import { describe, expect, it } from 'vitest'
-import { codeBlocks, codeSpans, createLinkCheck, linksOf, readPages } from './markdown.ts'
+import { commandsOf, parseCommand } from './command-lines.ts'
+import { createLinkCheck, linksOf, readPages } from './markdown.ts'
 import { escapeText, GENERATED_MARK, table } from './reference/page.ts'
 
 const written = [...readPages()].filter(([, text]) => !text.startsWith(GENERATED_MARK))
 
-/** The arguments of every `keelson` command on a page, up to a pipe, redirection or comment. */
-function commandsOf(text: string): string[][] {
-  const lines = codeBlocks(text).flatMap((block) => block.replaceAll('\\\n', '').split('\n'))
-  return [...lines, ...codeSpans(text)].flatMap((line) => {
-    const expanded = line.replace(/\$\(.*?\)/g, 'x')
-    const command = /^ *(?:\$ )?(?:\.+\/)?keelson ([a-z].*?)(?: [|>#&]|;|$)/.exec(expanded)?.[1]
-    const words = command?.match(/'[^']*'|"[^"]*"|\S+/g)
-    return words ? [words.map((word) => word.replace(/^['"]|['"]$/g, ''))] : []
-  })
-}
-
 /** Why the CLI would reject the arguments. Prose may name a command without its arguments. */
 async function usageErrorOf(words: readonly string[]): Promise<string | undefined> {
-  const accepted = new Error('accepted')
   try {
-    await runProgram(words, {
-      nouns,
-      version: '',
-      stdout: { write: () => true },
-      openSession: () => {
-        throw accepted
-      },
-    })
+    await parseCommand(words)
     return undefined
   } catch (error) {
     const isOnlyNamed =
       !words.some((word) => word.startsWith('-')) && /required/.test(String(error))
-    return error === accepted || isOnlyNamed ? undefined : String(error)
+    return isOnlyNamed ? undefined : String(error)
   }
 }
 

@@ -1,11 +1,8 @@
 /** Tenant-scoped names with the store and the CLI of 0.2.0. */
-import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
-import { createRequire } from 'node:module'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import type { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal } from '../../cli/src/testing/index.ts'
 import { OWNED_KINDS } from '../../coordinator/src/kinds/index.ts'
 import { deriveDesiredState } from '../../coordinator/src/nodes/dispatch/index.ts'
@@ -15,11 +12,9 @@ import { startCluster as startWithCli } from '../manifests/cluster.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 import { type Records, startCluster } from '../requests/cluster.ts'
 import { network, nic, vm } from '../requests/examples.ts'
+import { hasCommit, releasedCli } from './released-cli.ts'
 
-const ROOT = join(import.meta.dirname, '../..')
 const RELEASE = '0a26d5ac'
-/** A source archive or shallow clone lacks the release. */
-const HAS_RELEASE = spawnSync('git', ['cat-file', '-e', RELEASE], { cwd: ROOT }).status === 0
 
 /** The recorded cluster, as it is once all coordinators are upgraded. */
 async function upgradedRecords(): Promise<Records> {
@@ -35,18 +30,6 @@ async function upgradedRecords(): Promise<Records> {
   const info = JSON.parse(records.get('cluster/info')!)
   info.r.forms.written = RECORD_SCHEMAS.newest
   return records.set('cluster/info', JSON.stringify(info))
-}
-
-async function releasedCli(directory: string): Promise<typeof runCli> {
-  const archive = join(directory, 'release.tar')
-  execFileSync('git', ['archive', '-o', archive, RELEASE, 'cli', 'shared', 'package.json'], {
-    cwd: ROOT,
-  })
-  execFileSync('tar', ['-xf', archive], { cwd: directory })
-  await symlink(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
-  await mkdir(join(directory, 'cli/node_modules/@keelson'), { recursive: true })
-  await symlink(join(directory, 'shared'), join(directory, 'cli/node_modules/@keelson/shared'))
-  return createRequire(import.meta.url)(join(directory, 'cli/src/app/index.ts')).runCli
 }
 
 it('stored names and device names keep their meaning when another tenant uses them too', async () => {
@@ -82,30 +65,33 @@ it('stored names and device names keep their meaning when another tenant uses th
   )
 })
 
-it.skipIf(!HAS_RELEASE)('the CLI of 0.2.0 manages objects that share their names', async () => {
-  await using directory = await temporaryDirectory()
-  const run = await releasedCli(directory.path)
-  await using cluster = await startWithCli()
-  async function ok(line: string): Promise<string> {
-    const terminal = createTestTerminal({ env: { KEELSON_CONFIG: cluster.config } })
-    expect(await run(line.split(' '), terminal), `${line}: ${terminal.output.stderr}`).toBe(0)
-    return terminal.output.stdout
-  }
-  await ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
-  for (const tenant of ['shop', 'bank']) {
-    await ok(`tenant create ${tenant}`)
-    await ok(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
-    await ok(`volume create data --size 1GiB --label owner=${tenant} --tenant ${tenant}`)
-    await ok(`vm create web --cpu 1 --memory 1GiB --volume data --network lan --tenant ${tenant}`)
-  }
-  const { token } = JSON.parse(
-    await ok('cluster token create --user ada --role admin --tenant shop -o json'),
-  )
-  expect(await ok(`vm list -o name --token ${token}`)).toBe('vm/web\n')
-  await ok(`vm stop web --token ${token}`)
-  await ok('vm delete bank/web')
-  // It deletes by the listed names, which must not mean the administrator's volume.
-  await ok('volume create data --size 1GiB')
-  await ok('volume delete -l owner=bank --yes')
-  expect(await ok('volume list -o name')).toBe('volume/data\nvolume/shop/data\n')
-})
+it.skipIf(!hasCommit(RELEASE))(
+  'the CLI of 0.2.0 manages objects that share their names',
+  async () => {
+    await using directory = await temporaryDirectory()
+    const run = await releasedCli(RELEASE, directory.path)
+    await using cluster = await startWithCli()
+    async function ok(line: string): Promise<string> {
+      const terminal = createTestTerminal({ env: { KEELSON_CONFIG: cluster.config } })
+      expect(await run(line.split(' '), terminal), `${line}: ${terminal.output.stderr}`).toBe(0)
+      return terminal.output.stdout
+    }
+    await ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
+    for (const tenant of ['shop', 'bank']) {
+      await ok(`tenant create ${tenant}`)
+      await ok(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
+      await ok(`volume create data --size 1GiB --label owner=${tenant} --tenant ${tenant}`)
+      await ok(`vm create web --cpu 1 --memory 1GiB --volume data --network lan --tenant ${tenant}`)
+    }
+    const { token } = JSON.parse(
+      await ok('cluster token create --user ada --role admin --tenant shop -o json'),
+    )
+    expect(await ok(`vm list -o name --token ${token}`)).toBe('vm/web\n')
+    await ok(`vm stop web --token ${token}`)
+    await ok('vm delete bank/web')
+    // It deletes by the listed names, which must not mean the administrator's volume.
+    await ok('volume create data --size 1GiB')
+    await ok('volume delete -l owner=bank --yes')
+    expect(await ok('volume list -o name')).toBe('volume/data\nvolume/shop/data\n')
+  },
+)

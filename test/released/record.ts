@@ -15,6 +15,7 @@ import { createEtcdClient } from '../../coordinator/src/store/index.ts'
 import { createCluster } from '../programs/cluster.ts'
 import { access, temporaryDirectory } from '../programs/index.ts'
 import { askAll, CALLS } from './ask.ts'
+import { recordCommands } from './commands.ts'
 import { readFiles, writeHostFiles } from './host-files.ts'
 import { QUESTIONS } from './questions.ts'
 import { serveStored } from './serve.ts'
@@ -42,6 +43,7 @@ async function record(checkout: string, out: string): Promise<void> {
   execFileSync(script, [checkout, made], { stdio: 'inherit' })
   const keep = (name: string, content: string | Buffer) =>
     writeFile(join(out, `${name}.gz`), gzipSync(content, { level: 9 }))
+  await keep('commands.json', json(await recordCommands(checkout)))
   const data = join(made, 'coordinator')
   await keep('data.mdb', await readFile(join(data, 'store', 'data.mdb')))
   await keep('cluster.backup', await readFile(join(made, 'cluster.backup')))

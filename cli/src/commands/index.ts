@@ -151,9 +151,15 @@ export const nouns: readonly Noun[] = [
   {
     name: 'tenant',
     resource: 'Tenant',
-    summary: 'manage tenants, quotas and usage',
+    summary: 'manage tenants and their quotas',
     heading: 'Tenants:',
     load: async () => (await import('./tenant/index.ts')).tenant,
+  },
+  {
+    name: 'usage',
+    summary: "report tenants' resource usage",
+    heading: 'Tenants:',
+    load: async () => (await import('./tenant/index.ts')).usageNoun,
   },
   {
     name: 'app',
@@ -193,7 +199,7 @@ export const nouns: readonly Noun[] = [
   },
   {
     name: 'placement',
-    summary: 'explain placement, plan capacity and rebalance',
+    summary: 'plan capacity, simulate failures and rebalance',
     heading: 'Cluster administration:',
     load: async () => (await import('./placement/index.ts')).placement,
   },
@@ -234,6 +240,12 @@ export const nouns: readonly Noun[] = [
     summary: 'open the web console in a browser, signed in',
     heading: 'Cluster administration:',
     load: async () => (await import('./console/index.ts')).webConsole,
+  },
+  {
+    name: 'context',
+    summary: 'list clusters and switch between them',
+    heading: 'Client:',
+    load: async () => (await import('./context/index.ts')).context,
   },
   {
     name: 'login',

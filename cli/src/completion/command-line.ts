@@ -2,9 +2,9 @@
  * Parses a partial command line to find what can be completed at the cursor, using the parser's own
  * command tables.
  */
-import { flagName, GLOBAL_FLAGS } from '../program/index.ts'
+import { findFlag, GLOBAL_FLAGS, spellingsOf, withCurrentName } from '../program/index.ts'
 import type { Completion, Flag, Flags, Noun, Verb, VerbGroup } from '../verb/index.ts'
-import { isGroup } from '../verb/index.ts'
+import { isGroup, isListed } from '../verb/index.ts'
 
 /** A word that could stand at the cursor. */
 export interface CompletionCandidate {
@@ -37,7 +37,7 @@ export async function readCursorContext(
   nouns: readonly Noun[],
 ): Promise<CursorContext> {
   const joined = joinAssignments(words)
-  const typed = joined.words.slice(0, -1)
+  const typed = await withCurrentName(joined.words.slice(0, -1), nouns, { partial: true })
   const walk = createWalk(nouns)
   for (const word of typed) await walk.take(word)
   const last = joined.words.at(-1) ?? ''
@@ -104,7 +104,12 @@ function createWalk(nouns: readonly Noun[]): Walk {
     },
     expected() {
       if (position === Number.POSITIVE_INFINITY) return { kind: 'nothing' }
-      const below = content === undefined ? nouns : isGroup(content) ? content.verbs : undefined
+      const below =
+        content === undefined
+          ? nouns
+          : isGroup(content)
+            ? content.verbs.filter(isListed)
+            : undefined
       if (below)
         return {
           kind: 'words',
@@ -121,19 +126,6 @@ function createWalk(nouns: readonly Noun[]): Walk {
 
 function isCalled(command: Verb | VerbGroup, word: string): boolean {
   return command.name === word || (!isGroup(command) && command.aliases?.includes(word) === true)
-}
-
-/** The flag's camelCase name, and its value if the word has one. */
-function findFlag(word: string, flags: Flags): [name: string | undefined, value?: string] {
-  const at = word.indexOf('=')
-  const long = at < 0 ? word : word.slice(0, at)
-  for (const [name, flag] of Object.entries(flags)) {
-    if (long === `--${flagName(name)}` || (flag.alias && long === `--${flag.alias}`))
-      return at < 0 ? [name] : [name, word.slice(at + 1)]
-    if (flag.short && word.startsWith(`-${flag.short}`) && !word.startsWith('--'))
-      return word.length === 2 ? [name] : [name, word.slice(2)]
-  }
-  return [undefined]
 }
 
 function placeOf(last: string, walk: Walk): Omit<CursorContext, 'globals' | 'kept'> {
@@ -164,10 +156,11 @@ function valuePlace(
 }
 
 function flagWords(flags: Flags): ExpectedAtCursor {
-  const candidates = Object.entries(flags).map(([name, flag]) => ({
-    word: flag.negatable ? `--no-${flagName(name)}` : `--${flagName(name)}`,
-    summary: flag.summary,
-  }))
+  const candidates = Object.entries(flags).flatMap(([key, flag]) => {
+    const [{ long }] = spellingsOf(key, flag)
+    const word = flag.negatable && flag.absent !== false ? `--no-${long}` : `--${long}`
+    return flag.hidden ? [] : { word, summary: flag.summary }
+  })
   const aliases = Object.values(flags).flatMap(({ alias, summary }) =>
     alias ? [{ word: `--${alias}`, summary }] : [],
   )

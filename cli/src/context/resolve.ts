@@ -46,9 +46,7 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
   const { env } = terminal
   const server = givenServers(flags, terminal)
   const caPath = flags.ca ?? env.KEELSON_CA
-  const given = flags.tokenFile
-    ? await readNamed(flags.tokenFile, terminal)
-    : (flags.token ?? env.KEELSON_TOKEN)
+  const given = await givenToken(flags, terminal)
   const complete = server && caPath && given && flags.context === undefined
   const file = complete ? undefined : await readContextFile(terminal)
   const context = file && selectContext(file, flags.context)
@@ -93,6 +91,15 @@ function addressBookPath({ path }: ContextFile, servers: readonly string[]): str
 export function givenServers(flags: ContextFlags, { env }: Terminal): string[] | undefined {
   const list = flags.server ?? env.KEELSON_SERVER
   return list ? list.split(',').map((each) => each.trim()) : undefined
+}
+
+/** The text of --token-file, --token or KEELSON_TOKEN, if one is set. */
+export async function givenToken(
+  flags: ContextFlags,
+  terminal: Terminal,
+): Promise<string | undefined> {
+  if (flags.tokenFile) return readNamed(flags.tokenFile, terminal)
+  return flags.token ?? terminal.env.KEELSON_TOKEN
 }
 
 /** What is pasted or saved often brings a line end along, and sometimes a note below. */

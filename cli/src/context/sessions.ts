@@ -118,7 +118,8 @@ export async function saveCredentials(
   return { name, path }
 }
 
-async function writePrivately(path: string, text: string): Promise<void> {
+/** Replaces the context file, readable only by its owner. Raises INVALID_ARGUMENT. */
+export async function writePrivately(path: string, text: string): Promise<void> {
   const { writeFileDurably } = await import('@keelson/shared/exec')
   try {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 })

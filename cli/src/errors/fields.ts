@@ -18,6 +18,7 @@ const FLAGS: readonly (readonly [part: RegExp, flag: string])[] = [
   [/\bntp_servers\b/, '--ntp'],
   [/\bdhcp\.routes\b/, '--route'],
   [/\bsubnets\b/, '--subnet'],
+  [/\bdisplay_name\b/, '--display-name'],
   [/\bvcpus\b/, '--cpu'],
   [/\bmemory_bytes\b/, '--memory'],
   [/\bhugepage_size_bytes\b/, '--hugepages'],
@@ -54,7 +55,7 @@ export function translateFieldNames(words: readonly string[], error: KeelsonErro
 /** Empty for the whole. */
 function fieldOrFlag(words: readonly string[], path: string): string {
   const flag = FLAGS.find(([part]) => part.test(path))?.[1]
-  const hasFile = words.some((word) => /^--file(=|$)/.test(word))
+  const hasFile = words.some((word) => /^(--file(=|$)|-f)/.test(word))
   if (flag && !hasFile) return flag
   return path.replace(/^\./, '').replace(/_([a-z])/g, (_, letter) => letter.toUpperCase())
 }

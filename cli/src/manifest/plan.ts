@@ -91,7 +91,7 @@ export async function planFor(
     }
   const merged = merge(common, before, whole)
   const isSame = diffSpecs(before.spec, merged.spec, 'spec').length === 0
-  const after = isSame ? merged : await withCanonicalSpec(session, common, merged)
+  const after = isSame ? merged : await withCanonicalSpec(session, common, merged, before)
   const differences = compare(common, before, after)
   return {
     ...common,
@@ -128,6 +128,16 @@ export function localSubject(subject: string): string {
 export function desiredPart({ manifest }: AnyResource, spec: Values = {}): Values {
   const ignored = manifest?.ignores?.(spec) ?? []
   return Object.fromEntries(Object.entries(spec).filter(([field]) => !ignored.includes(field)))
+}
+
+/** The spec for an update, which has to say explicitly that some stored fields are removed. */
+export function withRemovals(
+  { manifest }: AnyResource,
+  stored: Values = {},
+  spec: Values = {},
+): Values {
+  const removals = Object.entries(manifest?.removals ?? {}).filter(([field]) => field in stored)
+  return { ...Object.fromEntries(removals), ...spec }
 }
 
 function specOver(base: unknown, definition: AnyResource, { spec }: Manifest): Values {
@@ -172,9 +182,14 @@ async function withCanonicalSpec(
   session: Session,
   plan: Subject,
   asked: Standing,
+  before: Standing,
 ): Promise<Standing> {
   const client = await session.client()
-  const request = { kind: plan.definition.kind.singular, name: subjectId(plan), spec: asked.spec }
+  const request = {
+    kind: plan.definition.kind.singular,
+    name: subjectId(plan),
+    spec: withRemovals(plan.definition, before.spec, asked.spec),
+  }
   try {
     const { spec = {} } = await client.call(ResourceServiceService.checkSpec, request)
     return { ...asked, spec }

@@ -8,7 +8,7 @@ import { localName } from '@keelson/shared/model'
 import type { ManifestCall, Values } from '../resource/index.ts'
 import { mergeManifestValue } from './merge.ts'
 import { providedResources, referencedResources } from './order.ts'
-import { localSubject, type Plan, requestNameFields, subjectId } from './plan.ts'
+import { localSubject, type Plan, requestNameFields, subjectId, withRemovals } from './plan.ts'
 
 /** One call for a plan. */
 export interface Step extends ManifestCall {
@@ -65,7 +65,10 @@ function replaceStep(plan: Plan): Step {
   const method = contractOf(plan.definition.resource).update!
   return {
     method,
-    request: { ...requestNameFields(plan), spec: plan.spec },
+    request: {
+      ...requestNameFields(plan),
+      spec: withRemovals(plan.definition, plan.stored, plan.spec),
+    },
     plan,
     effect: 'replace',
   }

@@ -10,6 +10,7 @@ import { labelVerb } from './label.ts'
 import { listVerb } from './list.ts'
 import { showVerb } from './show.ts'
 import { withTenantFlag } from './tenant-flag.ts'
+import { waitVerb } from './wait-verb.ts'
 import { watchVerb } from './watch.ts'
 
 /** A noun about a resource. */
@@ -32,6 +33,7 @@ export function defineNoun<R extends ResourceName>(
     return found ? { ...found, ...(verb.aliases && { aliases: verb.aliases }) } : verb
   }
   const read = [listVerb(definition), showVerb(definition), watchVerb(definition)].map(ownOr)
+  if (definition.wait) read.push(waitVerb(definition))
   // What users do not make has no labels of theirs, either.
   const changed = contractOf(resource).remove
     ? [labelVerb(definition), ...(manifest ? [editVerb(definition)] : []), deleteVerb(definition)]

@@ -1,5 +1,5 @@
 /**
- * The generic `readings` subcommand: prints a resource's metrics history, one sparkline per metric.
+ * The generic `metrics` subcommand: prints a resource's metrics history, one sparkline per metric.
  */
 import {
   GetReadingsResponse,
@@ -7,23 +7,35 @@ import {
   ResourceServiceService,
 } from '@keelson/shared/api'
 import { type Column, duration, renderTable, size, timestamp } from '../output/index.ts'
-import { argument, defineVerb, durationMs, type Session, text, type Verb } from '../verb/index.ts'
+import {
+  argument,
+  defineGroup,
+  defineVerb,
+  durationMs,
+  type Session,
+  text,
+  type Verb,
+  type VerbGroup,
+} from '../verb/index.ts'
 import { withArticle } from './article.ts'
 
 const HOUR_MS = 3_600_000
 /** Longest line: a day by the quarter of an hour. */
 const MOST_BARS = 96
 
-/** `readings`: for kinds that have metrics. */
-export function metricsVerb({
-  example,
-  kind: { singular: noun },
-}: {
+interface Measured {
   readonly example: string
   readonly kind: { readonly singular: string }
-}): Verb {
+}
+
+/** `metrics`, for kinds that have them. */
+export function metricsVerbs(definition: Measured, ...others: readonly Verb[]): VerbGroup {
+  return defineGroup('metrics', 'show usage and performance', [showVerb(definition), ...others])
+}
+
+function showVerb({ example, kind: { singular: noun } }: Measured): Verb {
   return defineVerb({
-    name: 'readings',
+    name: 'show',
     summary: `show the metrics history of ${withArticle(noun)}, up to five weeks back`,
     description:
       'A dot marks missing data. The resolution is one minute for the last hour, 15 minutes ' +
@@ -33,7 +45,7 @@ export function metricsVerb({
       since: durationMs('time range to show (default: 1h)'),
       filter: text('text', 'only metrics whose name contains this text'),
     },
-    examples: [`${noun} readings ${example}`, `${noun} readings ${example} --since 7d`],
+    examples: [`${noun} metrics show ${example}`, `${noun} metrics show ${example} --since 7d`],
     async run({ args: { name }, flags: { filter = '', since = HOUR_MS }, session }) {
       const client = await session.client()
       const wish = { kind: noun, name, nameFilter: filter, periodSeconds: toPeriodSeconds(since) }

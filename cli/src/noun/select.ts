@@ -80,6 +80,7 @@ export async function runForEachResource(
   session: Session,
   names: readonly string[],
   begin: (name: string) => Promise<View | (() => Promise<View>)>,
+  join: (views: readonly View[]) => View = joinViews,
 ): Promise<void> {
   const errors: KeelsonError[] = []
   const attempt = async <T>(work: () => Promise<T>): Promise<T | undefined> => {
@@ -98,7 +99,7 @@ export async function runForEachResource(
     const view = typeof one === 'function' ? await attempt(one) : one
     if (view) views.push(view)
   }
-  if (views.length > 0) await session.print(joinViews(views))
+  if (views.length > 0) await session.print(join(views))
   const [first] = errors
   if (!first) return
   const { code, reason } = first

@@ -8,6 +8,8 @@ import type { Session } from '../verb/index.ts'
 /** The condition to wait for, and how progress is shown. */
 export interface WaiterDefinition<R extends ResourceName, T = MessageOf<R>>
   extends Pick<Resource<R>, 'kind' | 'resource'> {
+  /** What `isReady` means, for the message after a timeout. */
+  readonly state?: string | undefined
   isReady(item: T): boolean
   standing(item: T): WaitStatus
 }
@@ -38,7 +40,7 @@ export function waiterFor<R extends ResourceName>(
         }
       },
       standing,
-      ...(goal === 'gone' ? {} : { verdict }),
+      ...(goal === 'gone' ? {} : { verdict, goal: waiting.state ?? 'ready' }),
     }
     const { progress, terminal, timeoutMs } = session
     return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })

@@ -9,12 +9,17 @@ export type CsvRow = Readonly<Record<string, string | number | boolean | undefin
  */
 export function csv(rows: readonly CsvRow[], safe: boolean): string {
   const columns = [...new Set(rows.flatMap(Object.keys))]
-  const cell = (value: CsvRow[string]) => {
+  const lines = [columns, ...rows.map((row) => columns.map((column) => row[column]))]
+  return rows.length === 0 ? '' : lines.map((line) => csvLine(line, safe)).join('')
+}
+
+/** One record, with its line end. */
+export function csvLine(values: readonly CsvRow[string][], safe: boolean): string {
+  const cells = values.map((value) => {
     const text = String(value ?? '')
     const guarded =
       safe && typeof value === 'string' && /^[=+\-@\t\r]/.test(text) ? `'${text}` : text
     return /[",\r\n]|^ | $/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded
-  }
-  const lines = [columns, ...rows.map((row) => columns.map((column) => row[column]))]
-  return rows.length === 0 ? '' : lines.map((line) => `${line.map(cell).join(',')}\r\n`).join('')
+  })
+  return `${cells.join(',')}\r\n`
 }

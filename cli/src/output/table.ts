@@ -2,6 +2,7 @@
  * Renders text tables with columns as wide as their widest cell. Cells are single words where
  * possible and an unknown value is "-", so that `awk` can parse them.
  */
+import { csvLine } from './csv.ts'
 import { noPaint, type Paint, printable, type Tone } from './style.ts'
 
 /** One column. */
@@ -22,6 +23,8 @@ export interface TableStyle {
   readonly wide: boolean
   readonly headers: boolean
   readonly paint: Paint
+  /** With "csv", `renderTable` writes all columns as CSV. */
+  readonly format?: string
 }
 
 /** The plainest table, for use inside other texts. */
@@ -71,7 +74,11 @@ export function renderTable<T>(
   items: readonly T[],
   style: TableStyle,
 ): string {
-  return createTable(columns, style).rows(items)
+  if (style.format !== 'csv') return createTable(columns, style).rows(items)
+
+  const rows = items.map((item) => columns.map(({ cell }) => printable(cell(item))))
+  if (style.headers) rows.unshift(columns.map(({ title }) => title))
+  return rows.map((row) => csvLine(row, true)).join('')
 }
 
 function cellText<T>(column: Column<T>, item: T): string {

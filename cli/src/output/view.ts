@@ -7,7 +7,7 @@ import type { Paint } from './style.ts'
 import { toYaml } from './yaml.ts'
 
 /** The formats of `-o`. */
-export const FORMATS = ['table', 'wide', 'json', 'yaml', 'name'] as const
+export const FORMATS = ['table', 'wide', 'json', 'yaml', 'name', 'csv'] as const
 
 /** A format. */
 export type Format = (typeof FORMATS)[number]
@@ -46,6 +46,7 @@ export async function renderView(
       return view.names.map((name) => `${name}\n`).join('')
     case 'table':
     case 'wide':
+    case 'csv':
       return view.human({ ...style, wide: style.format === 'wide' })
   }
 }

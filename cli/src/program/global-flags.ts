@@ -18,7 +18,7 @@ export const GLOBAL_FLAGS = {
   tokenFile: text('file', 'file that contains the API token', { complete: 'file' }),
   ca: text('file', 'cluster CA certificate in PEM format (KEELSON_CA)', { complete: 'file' }),
   context: text('name', 'context to use from the context file'),
-  output: choice(FORMATS, 'output format', { short: 'o' }),
+  output: { ...choice(FORMATS, FORMATS.join(', '), { short: 'o' }), placeholder: 'format' },
   headers: negatable('omit table headers'),
   timeout: durationMs('timeout for requests and waits (default: 30s, or 1d when data is copied)'),
   lastKnown: toggle("if the cluster has no leader, read a standby coordinator's last known state"),

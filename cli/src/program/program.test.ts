@@ -31,9 +31,9 @@ describe('help', () => {
   })
 
   it.each([
-    ['vm migrate', 'vm move|migrate'],
-    ['vm screenshot', 'vm screen|screenshot'],
-    ['vm create', '--anti-affinity, --apart-from'],
+    ['vm move', 'keelson vm migrate [options]'],
+    ['vm ls', 'keelson vm list [options]'],
+    ['vm create', '--anti-affinity <'],
     ['image show', 'show an image'],
   ])('of %s contains "%s"', async (command, text) => {
     expect((await run(...command.split(' '), '--help')).stdout).toContain(text)
@@ -65,14 +65,15 @@ describe('help', () => {
   })
 
   it('every verb that changes something can be tried with --dry-run', async () => {
+    const onlyPrinting = ['cluster restore', 'cluster backup create', 'tenant kubeconfig create']
     const changing = new Set(
       [
-        'create update delete resize move start stop restore label taint cordon uncordon cancel',
+        'create update delete migrate start stop restore enable disable suspend resume label taint cordon uncordon cancel',
         'drain attach detach add remove clone resolve resync rollback set',
       ].flatMap((words) => words.split(' ')),
     )
     for (const [path, verb] of await allVerbs())
-      if (changing.has(verb.name) && path !== 'cluster restore')
+      if (changing.has(verb.name) && !onlyPrinting.includes(path))
         expect([path, Object.keys(verb.flags ?? {})]).toEqual([
           path,
           expect.arrayContaining(['dryRun']),
@@ -85,7 +86,7 @@ describe('mistakes end with exit code 2, and a suggestion where there is one', (
     ['vlume list', "unknown command 'vlume'", 'Did you mean volume?'],
     ['vol list', "unknown command 'vol'", 'Did you mean volume?'],
     ['get volumes', "unknown command 'get'", 'the noun comes first: keelson volume get'],
-    ['volume re data', "unknown command 're'", 'Did you mean readings or resize or '],
+    ['volume re data', "unknown command 're'", 'Did you mean replica or resolve?'],
     ['volume create x --sise 1GiB', "unknown option '--sise'", 'Did you mean --size?'],
     ['volume crate x', "unknown command 'crate'", 'Did you mean create?'],
     ['volume list --nod n1', "unknown option '--nod'", 'Did you mean --node?'],

@@ -3,20 +3,22 @@
  * before they are parsed, so no invocation pays for the others.
  */
 
-import { KeelsonError } from '@keelson/shared/errors'
-import { Argument, Command, CommanderError, Option } from 'commander'
+import { Argument, Command, CommanderError } from 'commander'
 import { usageError } from '../errors/index.ts'
 import type { TextStream } from '../terminal/index.ts'
 import {
-  type Flag,
-  type Flags,
   isGroup,
+  isListed,
   type Noun,
   type Session,
   type Verb,
   type VerbGroup,
 } from '../verb/index.ts'
+import { spellingsOf } from './flag-names.ts'
+import { withCurrentName } from './former-commands.ts'
 import { GLOBAL_FLAGS, type Globals, resolveGlobalFlags } from './global-flags.ts'
+import { headingOf, introduction, WITHOUT_ALIASES } from './help.ts'
+import { addFlags } from './options.ts'
 
 /** What the parser needs around it. */
 export interface ProgramOptions {
@@ -28,19 +30,35 @@ export interface ProgramOptions {
   openSession(globals: Globals): Session
 }
 
+/** Hints for commands that people try, by their first two words. */
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['vm rename', 'names are permanent; use keelson vm update NAME --display-name TEXT'],
+  ['placement explain', 'use keelson vm explain or keelson volume explain'],
+  ['node maintenance', 'use keelson node maintenance enable NAME, and disable to end it'],
+])
+
 /**
  * Parses and runs one command line. Help and version are results, not errors. Raises what the verb
  * raises, and INVALID_ARGUMENT with a suggestion for what is not understood.
  */
 export async function runProgram(words: readonly string[], options: ProgramOptions): Promise<void> {
   const program = createProgram(options)
+  // With a value, --version is a flag of the command, which the global one would shadow.
+  if (!/ --version[ =]\d/.test(words.join(' '))) {
+    program.version(options.version, '-V, --version', 'print the version')
+    program.options.at(-1)?.hideHelp()
+  }
+
   try {
-    await program.parseAsync(rewriteHelp(words), { from: 'user' })
+    const current = await withCurrentName(rewriteHelp(words), options.nouns)
+    await program.parseAsync(current, { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
     if (error.exitCode === 0 || error.code === 'commander.help') return
     const [message = '', ...hints] = error.message.replace(/^error: /, '').split('\n')
     const isUnknown = error.code === 'commander.unknownCommand'
+    const advice = isUnknown && ADVICE.get(words.slice(0, 2).join(' '))
+    if (advice) throw usageError(message, advice)
     const noun = isUnknown && nounAfterVerb(words, options.nouns)
     if (noun) throw usageError(message, `the noun comes first: keelson ${noun} ${words[0]}`)
     const begun = isUnknown ? beginningWith(program, words) : []
@@ -60,7 +78,7 @@ function beginningWith(program: Command, words: readonly string[]): string[] {
   for (const word of words.filter((one) => !one.startsWith('-'))) {
     const known = commands.find((command) => command.name() === word)
     if (!known) return commands.map((one) => one.name()).filter((name) => name.startsWith(word))
-    commands = known.commands
+    commands = known.createHelp().visibleCommands(known)
   }
   return []
 }
@@ -71,12 +89,11 @@ function rewriteHelp(words: readonly string[]): string[] {
   return words[0] === 'help' ? [...words.slice(1), '--help'] : [...words]
 }
 
-function createProgram({ nouns, version, stdout, openSession }: ProgramOptions): Command {
+function createProgram({ nouns, stdout, openSession }: ProgramOptions): Command {
   const helpWidth = () => Math.min(stdout.columns ?? 100, 120)
   const program = new Command('keelson')
-    .description('Manage VMs, replicated storage and tenant networks in a Keelson cluster.')
+    .description(introduction())
     .usage('<noun> <verb> [name] [flags]')
-    .version(version, '-V, --version', 'print the version')
     .helpOption('-h, --help', 'show help')
     .helpCommand(false)
     .exitOverride()
@@ -88,9 +105,8 @@ function createProgram({ nouns, version, stdout, openSession }: ProgramOptions):
       getOutHelpWidth: helpWidth,
       getErrHelpWidth: helpWidth,
     })
-    .configureHelp({ showGlobalOptions: true })
+    .configureHelp({ ...WITHOUT_ALIASES, showGlobalOptions: true })
     .addHelpText('after', '\nkeelson <noun> --help lists the verbs of a noun.')
-  program.options.find(({ long }) => long === '--version')?.hideHelp()
   addFlags(program, GLOBAL_FLAGS)
   for (const noun of nouns)
     program.addCommand(child(program, noun.name, noun.summary).helpGroup(noun.heading))
@@ -113,11 +129,13 @@ function fill(command: Command, content: Verb | VerbGroup, open: () => Session):
   for (const each of content.verbs) {
     const below = child(command, each.name, each.summary)
     fill(below, each, open)
-    command.addCommand(below)
+    command.addCommand(below.helpGroup(headingOf(content, each.name)), { hidden: !isListed(each) })
   }
   command.addHelpText('after', '\n<verb> --help shows its flags and examples.')
   // After the verbs, which would inherit it: they show the global flags.
-  command.usage('<verb> [name] [flags]').configureHelp({ showGlobalOptions: false })
+  command
+    .usage('<verb> [name] [flags]')
+    .configureHelp({ ...WITHOUT_ALIASES, showGlobalOptions: false })
 }
 
 function fillVerb(command: Command, verb: Verb, open: () => Session): void {
@@ -127,7 +145,8 @@ function fillVerb(command: Command, verb: Verb, open: () => Session): void {
     const word = rest ? `${name}...` : name
     command.addArgument(new Argument(required ? `<${word}>` : `[${word}]`, summary))
   }
-  addFlags(command, verb.flags ?? {})
+  const warnings: string[] = []
+  addFlags(command, verb.flags ?? {}, warnings)
   const examples = verb.examples.map((example) => `  keelson ${example}`)
   command.addHelpText('after', `\nExamples:\n${examples.join('\n')}`)
   command.action(async (...values: unknown[]) => {
@@ -137,52 +156,19 @@ function fillVerb(command: Command, verb: Verb, open: () => Session): void {
     for (const [name, flag] of Object.entries(verb.flags ?? {}))
       if (flag.required && given[name] === undefined)
         throw usageError(
-          `required option '--${flagName(name)} <${flag.placeholder}>' not specified`,
+          `required option '--${spellingsOf(name, flag)[0].long} <${flag.placeholder}>' not specified`,
         )
     const flags = Object.fromEntries(
       Object.entries(verb.flags ?? {}).map(([name, flag]) => [name, given[name] ?? flag.absent]),
     )
-    await verb.run({ args, flags, session: open() })
-  })
-}
 
-function addFlags(command: Command, flags: Flags): void {
-  for (const [name, flag] of Object.entries(flags))
-    for (const option of optionsOf(name, flag)) command.addOption(option)
-}
-
-function negate(name: string): string {
-  return name.startsWith('no-') ? name.slice('no-'.length) : `no-${name}`
-}
-
-/** The long name of a flag: "poolSelector" is "pool-selector". */
-export function flagName(name: string): string {
-  return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
-}
-
-// biome-ignore lint/suspicious/noExplicitAny: each flag has its own type.
-function optionsOf(name: string, flag: Flag<any>): Option[] {
-  const short = flag.short ? `-${flag.short}, ` : ''
-  const long = flagName(name)
-  // Commander stores the value under the last name, so the alias comes first.
-  const names = flag.alias ? `--${flag.alias}, --${long}` : `${short}--${long}`
-  const negatedAlias = flag.alias ? `--${negate(flag.alias)}, ` : ''
-  if (flag.negatable)
-    return [
-      new Option(names, flag.summary).default(flag.absent).hideHelp(),
-      new Option(`${negatedAlias}--no-${long}`, flag.summary),
-    ]
-  if (flag.placeholder === '') return [new Option(names, flag.summary)]
-  const summary = flag.required ? `${flag.summary} (required)` : flag.summary
-  const option = new Option(`${names} <${flag.placeholder}>`, summary)
-  // Required flags are checked when the command runs, or the parser would not report a misspelling.
-  option.argParser((value, before) => {
-    try {
-      return flag.parse(value, before ?? flag.absent)
-    } catch (error) {
-      if (!(error instanceof KeelsonError)) throw error
-      throw usageError(`--${long}: ${error.message}`, ...error.details)
+    const session = open()
+    // Checked first, so that nothing is changed by a command whose result cannot be printed.
+    if (session.format === 'csv' && (verb.name !== 'list' || flags.watch || flags.follow)) {
+      throw usageError('-o csv works only with list commands, and not with --watch')
     }
+
+    for (const warning of warnings) session.progress.warn(warning)
+    await verb.run({ args, flags, session })
   })
-  return [option]
 }

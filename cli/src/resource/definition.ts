@@ -29,6 +29,8 @@ export interface Resource<R extends ResourceName, T = MessageOf<R>> {
   readonly remove?: DeleteOverrides
   /** Waits until the nodes have created the resource, or it is deleted; returns its last state. */
   readonly wait?: (session: Session, item: T, goal: 'ready' | 'gone') => Promise<T>
+  /** The states of `wait --for`, if it has its own: the default first, and "deleted" last. */
+  readonly states?: Readonly<Record<string, (session: Session, item: T) => Promise<T>>>
   /** Absent: it is made and changed by its verbs alone. */
   readonly manifest?: ManifestHandling
   /** Changes labels where that is more than labels. */
@@ -99,6 +101,8 @@ export interface ManifestHandling {
   current?(session: Session, items: readonly object[]): Promise<readonly object[]>
   /** Fields that the API requires and a manifest may leave out. */
   readonly defaults?: Values
+  /** Fields that an update keeps if it omits them, each with the value that removes it. */
+  readonly removals?: Values
   /** A warning about what creating one from this spec does not reproduce. */
   caveat?(spec: Values): string | undefined
   /** Whether the coordinator manages the resource of that name; manifests skip it. */

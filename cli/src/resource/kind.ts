@@ -27,8 +27,7 @@ export function listView<T>(kind: Kind<T>, items: readonly T[], json: unknown): 
   return {
     json,
     names: items.map((item) => subjectOf(kind, item)),
-    human: ({ wide, headers, paint, nowMs }) =>
-      renderTable(kind.columns(nowMs), items, { wide, headers, paint }),
+    human: (style) => renderTable(kind.columns(style.nowMs), items, style),
   }
 }
 

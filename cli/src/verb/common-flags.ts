@@ -1,6 +1,6 @@
 /** Flags that many commands share. */
 import { usageError } from '../errors/index.ts'
-import { negatable, repeated, text, toggle, wholeNumber } from './flags.ts'
+import { type Flag, negatable, repeated, text, toggle, wholeNumber } from './flags.ts'
 
 /** For every verb that changes something. */
 export const mutationFlags = {
@@ -11,6 +11,11 @@ export const mutationFlags = {
 export const waitFlags = {
   wait: negatable('return immediately instead of waiting for completion'),
 } as const
+
+/** `--wait` for commands that scripts expect to return at once. `--no-wait` is accepted too. */
+export function optionalWait(summary: string): Flag<boolean> {
+  return { ...negatable(summary), absent: false }
+}
 
 /** For verbs that would destroy data if a retry ran them again. */
 export const safeRetryFlags = {

@@ -1,8 +1,15 @@
 /**
  * Declares and parses typed flags, such as sizes, durations and labels. A flag's long name is its
- * key in the command's definition, in kebab-case, so the two cannot drift apart.
+ * key in the command's definition, in kebab-case, unless it is `renamed`.
  */
-import { checkLabels, parseDuration, parseSize } from '@keelson/shared/model'
+import {
+  checkLabels,
+  decimalMemoryWarning,
+  parseDuration,
+  parseMemory,
+  parseSizeInput,
+  type SizeKind,
+} from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
 import type { Completion } from './arguments.ts'
 
@@ -13,8 +20,12 @@ export interface Flag<T> {
   readonly placeholder: string
   /** One letter. */
   readonly short?: string
-  /** A second long name, without dashes. For a negatable switch, it names the positive form. */
+  /** For a negatable switch: a second long name of the positive form, without dashes. */
   readonly alias?: string
+  /** The long name of a flag that was `renamed`. */
+  readonly name?: string
+  /** Kept for scripts, and left out of help and completion. */
+  readonly hidden?: true
   readonly required: boolean
   /** A switch that `--no-…` turns off. */
   readonly negatable: boolean
@@ -24,6 +35,8 @@ export interface Flag<T> {
   readonly complete?: Completion
   /** The value of a text; `before` is the value so far when the flag is repeated. */
   readonly parse: (text: string, before: T) => T
+  /** A warning about a value that is valid, but probably not meant. */
+  warning?(text: string): string | undefined
 }
 
 /** What most flags leave as it is. */
@@ -61,13 +74,22 @@ function notEmpty(value: string): string {
   return value
 }
 
-/** Bytes, written as "10GiB", "10G" (10^9), "512MiB" or a plain number; 0 is refused. */
-export function sizeBytes(summary: string) {
-  return valueFlag('size', summary, (value) => {
-    const bytes = parseSize(value)
-    if (bytes === 0) throw usageError('the size must be greater than 0')
-    return BigInt(bytes)
-  })
+/** Bytes, written as "10GiB", "10G" (10^9), "512MiB" or a plausible number; 0 is refused. */
+export function sizeBytes(summary: string, kind: SizeKind = 'volume'): Flag<bigint | undefined> {
+  return valueFlag('size', summary, (value) => positiveSize(parseSizeInput(value, kind)))
+}
+
+/** Bytes of guest memory, where "4G" is 4 GiB; 0 is refused. */
+export function memoryBytes(summary: string): Flag<bigint | undefined> {
+  return {
+    ...valueFlag('size', summary, (value) => positiveSize(parseMemory(value))),
+    warning: (value) => decimalMemoryWarning(value, parseMemory(value)),
+  }
+}
+
+function positiveSize(bytes: number): bigint {
+  if (bytes === 0) throw usageError('the size must be greater than 0')
+  return BigInt(bytes)
 }
 
 /** A whole number from `least` to `most`. */
@@ -230,4 +252,14 @@ export function optionalToggle(
 export function required<T>(flag: Flag<T>): Flag<Exclude<T, undefined>> {
   // A required flag is never absent, so the verb never gets `undefined`.
   return { ...flag, required: true } as Flag<Exclude<T, undefined>>
+}
+
+/** The same flag under a new long name. Its key and its own short form stay as hidden spellings. */
+export function renamed<T>(name: string, flag: Flag<T>): Flag<T> {
+  return { ...flag, name }
+}
+
+/** The same flag, left out of help and completion. */
+export function hidden<T>(flag: Flag<T>): Flag<T> {
+  return { ...flag, hidden: true }
 }

@@ -26,8 +26,10 @@ export interface Invocation<A extends Arguments, F extends Flags> {
 /** One command. */
 export interface Verb<A extends Arguments = Arguments, F extends Flags = Flags> {
   readonly name: string
-  /** Other words for it. */
+  /** Other tools' words for it. The help does not list them. */
   readonly aliases?: readonly string[]
+  /** Kept for scripts, and left out of help and completion. */
+  readonly hidden?: true
   /** One line, without a full stop. */
   readonly summary: string
   /** What the summary leaves open, in sentences. */
@@ -65,6 +67,23 @@ export function defineVerb<const A extends Arguments = None, const F extends Fla
   verb: Verb<A, F>,
 ): Verb {
   return verb as unknown as Verb
+}
+
+/** The verbs for one part of a resource, as in `node hardware show`. */
+export function defineGroup(name: string, summary: string, verbs: readonly Verb[]): VerbGroup {
+  return { name, summary, verbs }
+}
+
+/** Whether help and completion offer it. */
+export function isListed(command: Verb | VerbGroup): boolean {
+  return isGroup(command) || !command.hidden
+}
+
+/** The listed commands at or below `path`, each with its own path. */
+export function listedCommands(path: string, command: Verb | VerbGroup): [string, Verb][] {
+  if (!isGroup(command)) return [[path, command]]
+
+  return command.verbs.filter(isListed).flatMap((one) => listedCommands(`${path} ${one.name}`, one))
 }
 
 /** Whether it has verbs below it. */

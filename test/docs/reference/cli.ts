@@ -1,17 +1,12 @@
 /** The CLI reference: the output of --help for every command. */
 import assert from 'node:assert'
 import { nouns } from '@keelson/cli/commands'
-import { runProgram } from '@keelson/cli/program'
-import { isGroup, type Noun, type Verb, type VerbGroup } from '@keelson/cli/verb'
+import { COMMON_FLAGS, FORMER_COMMANDS, runProgram, VERBS } from '@keelson/cli/program'
+import { listedCommands, type Noun } from '@keelson/cli/verb'
 import { anchorOf } from '../markdown.ts'
 import { code, escapeText, fenced, type Page, table } from './page.ts'
 
 const GLOBAL_OPTIONS = /^Global Options:\n((?: .*\n)+)\n?/m
-
-interface Command {
-  readonly name: string
-  readonly summary: string
-}
 
 /** An index, and one page per noun. */
 export async function cliPages(): Promise<Page[]> {
@@ -22,7 +17,7 @@ export async function cliPages(): Promise<Page[]> {
     title: 'CLI reference',
     source: 'cli/src/commands',
     blocks: [
-      'See also [how to use the command line](../../how-to/operate/command-line.md) and the [exit codes](../exit-codes.md).',
+      'See also [how to use the command line](../../how-to/operate/command-line.md), the [verbs and common flags](vocabulary.md) and the [exit codes](../exit-codes.md).',
       ...[...groups].flatMap(([heading, members]) => [
         `## ${heading}`,
         table(
@@ -34,22 +29,22 @@ export async function cliPages(): Promise<Page[]> {
       fenced('text', globalOptions),
     ],
   }
-  return [index, ...(await Promise.all(nouns.map(nounPage)))]
+  return [index, vocabularyPage(), ...(await Promise.all(nouns.map(nounPage)))]
 }
 
 async function nounPage(noun: Noun): Promise<Page> {
-  const commands = commandsOf(noun.name, await noun.load())
+  const commands = listedCommands(noun.name, await noun.load())
   const blocks = [
     'Every command also accepts the [global flags](README.md#global-flags).',
     table(
       ['Command', 'Description'],
-      commands.map(({ name, summary }) => [
+      commands.map(([name, { summary }]) => [
         `[${code(name)}](#${anchorOf(name)})`,
         escapeText(summary),
       ]),
     ),
   ]
-  for (const { name } of commands)
+  for (const [name] of commands)
     blocks.push(`## ${name}`, fenced('text', (await helpOf(name)).replace(GLOBAL_OPTIONS, '')))
   return {
     path: `cli/${noun.name}.md`,
@@ -59,9 +54,33 @@ async function nounPage(noun: Noun): Promise<Page> {
   }
 }
 
-function commandsOf(name: string, command: Verb | VerbGroup): Command[] {
-  if (!isGroup(command)) return [{ name, summary: command.summary }]
-  return command.verbs.flatMap((verb) => commandsOf(`${name} ${verb.name}`, verb))
+function vocabularyPage(): Page {
+  return {
+    path: 'cli/vocabulary.md',
+    title: 'Verbs and common flags',
+    source: 'cli/src/program',
+    blocks: [
+      '## Verbs',
+      table(
+        ['Verb', 'Meaning'],
+        Object.entries(VERBS).map(([verb, meaning]) => [code(verb), meaning]),
+      ),
+      '## Common flags',
+      table(
+        ['Flag', 'Meaning'],
+        Object.entries(COMMON_FLAGS).map(([long, { meaning, short }]) => [
+          code(short ? `-${short}, --${long}` : `--${long}`),
+          meaning,
+        ]),
+      ),
+      '## Former names',
+      'These commands keep working under their former names, with the same flags, output and exit codes.',
+      table(
+        ['Former name', 'Current name'],
+        Object.entries(FORMER_COMMANDS).map((names) => names.map((name) => code(name))),
+      ),
+    ],
+  }
 }
 
 async function helpOf(command: string): Promise<string> {

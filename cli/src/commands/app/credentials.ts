@@ -1,4 +1,4 @@
-/** `keelson app credentials`: the endpoints and passwords with which clients connect to an app. */
+/** `keelson app credentials show`: the endpoints and passwords for connecting to an app. */
 import { AppPhase, AppServiceService } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { describe } from '../../output/index.ts'
@@ -6,15 +6,15 @@ import { defineVerb, type Verb } from '../../verb/index.ts'
 import { messageOf } from './kind.ts'
 import { appArgument, parseAppReference } from './reference.ts'
 
-/** `app credentials`. */
+/** `app credentials show`. */
 export const credentials: Verb = defineVerb({
-  name: 'credentials',
+  name: 'show',
   summary: "show an app's endpoints, users and passwords",
   description: 'Needs the admin role. Each access is recorded as an event.',
   args: { app: appArgument },
   examples: [
-    'app credentials tenant-shop/Postgres/db',
-    'app credentials tenant-shop/Postgres/db -o json',
+    'app credentials show tenant-shop/Postgres/db',
+    'app credentials show tenant-shop/Postgres/db -o json',
   ],
   async run({ args, session }) {
     const reference = parseAppReference(args.app)

@@ -1,5 +1,5 @@
 /** `keelson app`: manage apps, and check app definitions before applying them. */
-import type { VerbGroup } from '../../verb/index.ts'
+import { defineGroup, type VerbGroup } from '../../verb/index.ts'
 import { create, remove, update } from './change.ts'
 import { credentials } from './credentials.ts'
 import { lint } from './lint.ts'
@@ -13,5 +13,17 @@ import { wait } from './wait.ts'
 export const app: VerbGroup = {
   name: 'app',
   summary: 'manage apps such as databases, and their definitions',
-  verbs: [create, list, show, wait, credentials, update, remove, lint, render, test, manifest],
+  verbs: [
+    create,
+    list,
+    show,
+    wait,
+    defineGroup('credentials', "show an app's endpoints, users and passwords", [credentials]),
+    update,
+    remove,
+    lint,
+    render,
+    test,
+    manifest,
+  ],
 }

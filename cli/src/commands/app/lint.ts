@@ -1,18 +1,21 @@
-/** `keelson app lint`: validate app definitions and app manifests. */
+/** `keelson app verify`: validate app definitions and app manifests. */
 import { findIgnoredFields, unknownFields } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
 import { defineVerb, restArguments } from '../../verb/index.ts'
 import { readFiles, requireAppDefinition } from './files.ts'
 
-/** `app lint`. */
+/** `app verify`. */
 export const lint = defineVerb({
-  name: 'lint',
+  name: 'verify',
   summary: 'validate app definitions and app manifests',
   description:
     'Reports all errors with line and column. Unknown fields and fields without effect count ' +
     'as errors, although Kubernetes accepts them and reports them in a condition.',
   args: { file: restArguments('app definition files and app manifests', 'file') },
-  examples: ['app lint bundles/apps/postgres.yaml', 'app lint bundles/apps/postgres.yaml db.yaml'],
+  examples: [
+    'app verify bundles/apps/postgres.yaml',
+    'app verify bundles/apps/postgres.yaml db.yaml',
+  ],
   async run({ args: { file: names }, session }) {
     const files = await readFiles(session, names)
     const details = files.orders.flatMap((order) => {

@@ -1,16 +1,16 @@
-/** `keelson app manifest`: print the Kubernetes manifest that installs an app definition. */
+/** `keelson app export`: print the Kubernetes manifest that installs an app definition. */
 import { loadApp } from '@keelson/shared/apps'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'
 import { readAppText } from './files.ts'
 
-/** `app manifest`. */
+/** `app export`. */
 export const manifest = defineVerb({
-  name: 'manifest',
+  name: 'export',
   summary: 'print the Kubernetes manifest that installs an app definition',
   description: 'Apply the output with kubectl, and again whenever the definition changes.',
   args: { file: argument('app definition file', 'file') },
-  examples: ['app manifest cache.yaml | kubectl apply -f -'],
+  examples: ['app export cache.yaml | kubectl apply -f -'],
   async run({ args: { file: name }, session }) {
     const file = await readAppText(session, name)
     const { plural } = loadApp(file, name)

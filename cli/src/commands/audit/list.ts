@@ -11,6 +11,7 @@ import {
   choice,
   defineVerb,
   durationMs,
+  renamed,
   text,
   toggle,
   valueFlag,
@@ -35,7 +36,7 @@ export const list = defineVerb({
   name: 'list',
   summary: 'list recent audit entries, oldest first, or follow new ones',
   description:
-    'With -o json, --follow prints one entry per line. To resume, pass the last sequence to --after.',
+    'With -o json, --watch prints one entry per line. To resume, pass the last sequence to --after.',
   flags: {
     actor: text('name', 'only this caller, such as ada, node/n1 or anonymous'),
     tenant: text('name', 'only callers of this tenant and its descendants'),
@@ -47,13 +48,13 @@ export const list = defineVerb({
     after: valueFlag('sequence', 'start after this entry; 0 starts at the oldest', parseSequence),
     before: valueFlag('sequence', 'end before this entry', parseSequence),
     limit: wholeNumber('count', 'maximum number of entries (default: 100)', [1, 1_000]),
-    follow: toggle('stream new entries until interrupted', { short: 'f' }),
+    follow: renamed('watch', toggle('stream new entries until interrupted', { short: 'f' })),
   },
   examples: [
     'audit list',
     'audit list --outcome denied --since 24h',
     'audit list --method delete --target shop/data -o wide',
-    'audit list --after 0 --follow -o json',
+    'audit list --after 0 --watch -o json',
   ],
   async run({ flags, session }) {
     const { after, before, follow, outcome, since } = flags

@@ -1,6 +1,6 @@
 /** The flags that set a backup target's spec. */
 import type { BackupTargetSpec } from '@keelson/shared/api'
-import { parseSize } from '@keelson/shared/model'
+import { parseSizeInput } from '@keelson/shared/model'
 import {
   type Arguments,
   type Invocation,
@@ -32,7 +32,7 @@ export function changedSpec(
     bandwidthBytesPerSecond:
       bandwidth === undefined
         ? spec.bandwidthBytesPerSecond
-        : BigInt(parseSize(bandwidth.replace(/\/s$/, ''))),
+        : BigInt(parseSizeInput(bandwidth.replace(/\/s$/, ''), 'rate')),
     maxJobsPerNode: flags.jobsPerNode ?? spec.maxJobsPerNode,
     readOnly: flags.readOnly ?? spec.readOnly,
   }

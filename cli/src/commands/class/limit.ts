@@ -1,5 +1,5 @@
 /**
- * `keelson class limit`: change the IOPS and bandwidth limits that a storage class puts on VM
+ * `keelson class update`: change the IOPS and bandwidth limits that a storage class puts on VM
  * disks.
  */
 import {
@@ -7,7 +7,7 @@ import {
   StorageClassServiceService,
   UpdateStorageClassResponse,
 } from '@keelson/shared/api'
-import { parseSize } from '@keelson/shared/model'
+import { parseSizeInput } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView, requireResponseField } from '../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, valueFlag } from '../../verb/index.ts'
@@ -23,7 +23,7 @@ export const limitFlags = {
   bandwidth: valueFlag(
     'rate',
     'throughput for each VM disk, such as 200MiB/s, or "none"',
-    (value) => (value === 'none' ? 0n : BigInt(parseSize(value.replace(/\/s$/, '')))),
+    (value) => (value === 'none' ? 0n : BigInt(parseSizeInput(value.replace(/\/s$/, ''), 'rate'))),
   ),
 } as const
 
@@ -39,16 +39,19 @@ export function diskLimitsFromFlags(
   return { iops: iops ?? base.iops, bytesPerSecond: bandwidth ?? base.bytesPerSecond }
 }
 
-/** `class limit`. */
+/** `class update`. */
 export const limit = defineVerb({
-  name: 'limit',
+  name: 'update',
   summary: 'change the IOPS and bandwidth limits of VM disks in a class',
   description:
     'Each disk is limited separately, with reads and writes counted together. Running VMs get ' +
     'the new limits without a restart. An omitted limit is unchanged.',
   args: { name: argument('name of the class', 'class') },
   flags: { ...limitFlags, ...mutationFlags },
-  examples: ['class limit bronze --iops 500 --bandwidth 50MiB/s', 'class limit bronze --iops none'],
+  examples: [
+    'class update bronze --iops 500 --bandwidth 50MiB/s',
+    'class update bronze --iops none',
+  ],
   async run({ args: { name }, flags, session }) {
     if (!diskLimitsFromFlags(flags)) throw usageError('specify --iops or --bandwidth')
     const client = await session.client()

@@ -1,4 +1,4 @@
-/** `keelson cluster backup`: back up the cluster state to a file. */
+/** `keelson cluster backup create`: back up the cluster state to a file. */
 import { open, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { ClusterServiceService } from '@keelson/shared/api'
@@ -15,9 +15,9 @@ import {
   toggle,
 } from '../../verb/index.ts'
 
-/** `cluster backup`. */
+/** `cluster backup create`. */
 export const backup = defineVerb({
-  name: 'backup',
+  name: 'create',
   summary: 'back up the cluster state to a file',
   description:
     'Takes a consistent online backup, without volume data. The file appears only once it is ' +
@@ -28,7 +28,10 @@ export const backup = defineVerb({
     force: toggle('replace the file if it exists'),
     images: negatable('leave out the files of uploaded images'),
   },
-  examples: ['cluster backup keelson.backup', 'cluster backup nightly.backup --force'],
+  examples: [
+    'cluster backup create keelson.backup',
+    'cluster backup create nightly.backup --force',
+  ],
   async run({ args: { file }, flags: { force, images }, session }) {
     const path = resolve(session.terminal.directory, file)
     if (!force && (await exists(path)))

@@ -6,7 +6,7 @@ import { ClusterServiceService, type ClusterStatus, CoordinatorMember } from '@k
 import { type Column, count, renderTable } from '../../output/index.ts'
 import { outcomeView, requireResponseField } from '../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, type VerbGroup } from '../../verb/index.ts'
-import { add, migrate, remove, replace, rotateEtcdCa } from './lifecycle/index.ts'
+import { add, migrate, remove, replace } from './lifecycle/index.ts'
 
 interface Row extends CoordinatorMember {
   readonly role: 'leader' | 'standby' | 'down'
@@ -69,7 +69,7 @@ const list = defineVerb({
 })
 
 const forget = defineVerb({
-  name: 'forget',
+  name: 'delete',
   summary: 'forget a coordinator that is permanently gone',
   description:
     'It is no longer reported as down, and clients drop its learned address. This does not remove ' +
@@ -77,8 +77,8 @@ const forget = defineVerb({
   args: { address: argument('HOST:PORT, as in "cluster coordinator list"') },
   flags: mutationFlags,
   examples: [
-    'cluster coordinator forget 10.0.0.3:7443 --dry-run',
-    'cluster coordinator forget 10.0.0.3:7443',
+    'cluster coordinator delete 10.0.0.3:7443 --dry-run',
+    'cluster coordinator delete 10.0.0.3:7443',
   ],
   async run({ args: { address }, flags: { dryRun }, session }) {
     const client = await session.client()
@@ -93,5 +93,5 @@ const forget = defineVerb({
 export const coordinator: VerbGroup = {
   name: 'coordinator',
   summary: 'list, add, replace and remove coordinators',
-  verbs: [list, add, replace, remove, forget, migrate, rotateEtcdCa],
+  verbs: [list, add, replace, remove, forget, migrate],
 }

@@ -53,8 +53,11 @@ function deletionsView(response: ListHeldDeletionsResponse, footer: string): Vie
   return {
     json: listJson('deletions', ListHeldDeletionsResponse.toJSON(response)),
     names: [...new Set(held.map(({ subject }) => subject))],
-    human: (style) =>
-      held.length === 0 ? 'No deletions are held.\n' : renderTable(columns, held, style) + footer,
+    human(style) {
+      const table = renderTable(columns, held, style)
+      if (style.format === 'csv') return table
+      return held.length === 0 ? 'No deletions are held.\n' : table + footer
+    },
   }
 }
 

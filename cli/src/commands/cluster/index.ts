@@ -1,6 +1,6 @@
 /** `keelson cluster`: health, verification, backups, cluster settings and access control. */
 
-import type { VerbGroup } from '../../verb/index.ts'
+import { defineGroup, type VerbGroup } from '../../verb/index.ts'
 import { init, reset } from '../setup/index.ts'
 import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
@@ -8,7 +8,7 @@ import { ca } from './ca/index.ts'
 import { coordinator } from './coordinator.ts'
 import { deletions } from './deletions.ts'
 import { joinToken } from './join-token/index.ts'
-import { recover, shutdown, start, upgrade } from './lifecycle/index.ts'
+import { recover, rotateEtcdCa, shutdown, start, upgrade } from './lifecycle/index.ts'
 import { oidc } from './oidc.ts'
 import { replication } from './replication/index.ts'
 import { restore } from './restore.ts'
@@ -33,7 +33,7 @@ export const cluster: VerbGroup = {
     shutdown,
     start,
     recover,
-    backup,
+    defineGroup('backup', 'back up the cluster state', [backup]),
     restore,
     deletions,
     settings,
@@ -45,6 +45,7 @@ export const cluster: VerbGroup = {
     joinToken,
     oidc,
     ca,
+    defineGroup('etcd-ca', "rotate etcd's CA", [rotateEtcdCa]),
     adopt,
     reset,
   ],

@@ -1,12 +1,12 @@
-/** `keelson disk adopt`: add an unused disk to an existing pool. */
+/** `keelson disk add`: add an unused disk to an existing pool. */
 import { AdoptDiskResponse, DiskServiceService } from '@keelson/shared/api'
 import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, required, text } from '../../verb/index.ts'
 import { diskKind, parseDisk } from './kind.ts'
 
-/** `disk adopt`. */
+/** `disk add`. */
 export const adopt = defineVerb({
-  name: 'adopt',
+  name: 'add',
   summary: 'add an unused disk to an existing pool',
   description:
     'The pool grows when its node next reconciles. To create a new pool, use pool create.',
@@ -15,7 +15,7 @@ export const adopt = defineVerb({
     pool: required(text('name', 'pool to extend, on the same node', { complete: 'pool' })),
     ...mutationFlags,
   },
-  examples: ['disk adopt n1/sdd --pool fast --dry-run', 'disk adopt n1/sdd --pool fast'],
+  examples: ['disk add n1/sdd --pool fast --dry-run', 'disk add n1/sdd --pool fast'],
   async run({ args, flags: { dryRun, pool }, session }) {
     const client = await session.client()
     const request = { ...parseDisk(args.disk), pool, dryRun }

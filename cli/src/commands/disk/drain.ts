@@ -33,13 +33,13 @@ export const drain = defineVerb({
   },
 })
 
-/** `disk restore`. */
+/** `disk resume`. */
 export const restore = defineVerb({
-  name: 'restore',
+  name: 'resume',
   summary: 'end a disk drain and allow new volumes in its pool',
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: mutationFlags,
-  examples: ['disk restore n1/sdb'],
+  examples: ['disk resume n1/sdb'],
   async run({ args, flags: { dryRun }, session }) {
     const client = await session.client()
     const request = { ...parseDisk(args.disk), dryRun }

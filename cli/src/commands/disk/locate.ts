@@ -3,7 +3,7 @@ import { DiskServiceService, LocateDiskResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { duration } from '../../output/index.ts'
 import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, durationMs, toggle } from '../../verb/index.ts'
+import { argument, defineVerb, durationMs, renamed, toggle } from '../../verb/index.ts'
 import { diskKind, parseDisk } from './kind.ts'
 import { waitForTask } from './task.ts'
 
@@ -16,10 +16,10 @@ export const locate = defineVerb({
   description: 'The node turns the LED off when the duration ends.',
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {
-    for: durationMs('how long the LED stays on (default: 10m, at most 1d)'),
+    for: renamed('duration', durationMs('how long the LED stays on (default: 10m, at most 1d)')),
     off: toggle('turn the LED off'),
   },
-  examples: ['disk locate n1/sdb', 'disk locate n1/sdb --for 1h', 'disk locate n1/sdb --off'],
+  examples: ['disk locate n1/sdb', 'disk locate n1/sdb --duration 1h', 'disk locate n1/sdb --off'],
   async run({ args, flags, session }) {
     if (flags.off && flags.for !== undefined)
       throw usageError('--for and --off are mutually exclusive')

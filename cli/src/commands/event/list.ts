@@ -3,7 +3,7 @@ import { EventServiceService, ListEventsResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { renderTable } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
-import { defineVerb, texts, toggle, wholeNumber } from '../../verb/index.ts'
+import { defineVerb, renamed, texts, toggle, wholeNumber } from '../../verb/index.ts'
 import { eventColumns, eventName, groupColumns } from './columns.ts'
 import { followEvents } from './follow.ts'
 
@@ -11,7 +11,7 @@ import { followEvents } from './follow.ts'
 export const list = defineVerb({
   name: 'list',
   summary: 'list recent events, oldest first, or follow new ones',
-  description: 'With -o json, --follow prints one event per line.',
+  description: 'With -o json, --watch prints one event per line.',
   flags: {
     subject: texts(
       'kind/name',
@@ -20,14 +20,14 @@ export const list = defineVerb({
     warnings: toggle('only warnings'),
     limit: wholeNumber('count', 'maximum number of events (default: 100)', [1, 1_000]),
     grouped: toggle('collapse consecutive identical events into one with a count'),
-    follow: toggle('stream new events until interrupted', { short: 'f' }),
+    follow: renamed('watch', toggle('stream new events until interrupted', { short: 'f' })),
   },
   examples: [
     'event list',
     'event list --subject volume/data',
     'event list --subject node/n1,volume/data --grouped',
-    'event list --warnings --follow',
-    'event list --follow -o json',
+    'event list --warnings --watch',
+    'event list --watch -o json',
   ],
   async run({ flags, session }) {
     const { follow, grouped } = flags

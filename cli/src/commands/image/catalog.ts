@@ -1,4 +1,4 @@
-/** `keelson image catalog`, and the import of a catalog image on first use. */
+/** `keelson image catalog list`, and the import of a catalog image on first use. */
 import {
   ClusterServiceService,
   CreateImageRequest,
@@ -7,7 +7,7 @@ import {
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { type CatalogImage, findCatalogImage, IMAGE_CATALOG } from '@keelson/shared/image-catalog'
-import { type Column, createTable } from '../../output/index.ts'
+import { type Column, renderTable } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import { defineVerb, type Session } from '../../verb/index.ts'
 import { getImage } from './from-image.ts'
@@ -21,17 +21,16 @@ const COLUMNS: readonly Column<CatalogImage>[] = [
   { title: 'CHECKSUMS', cell: ({ checksumFile }) => checksumFile, wide: true },
 ]
 
-/** `image catalog`. */
+/** `image catalog list`. */
 export const catalog = defineVerb({
-  name: 'catalog',
+  name: 'list',
   summary: 'list the official cloud images that can be used by name',
-  examples: ['image catalog', 'image catalog -o wide'],
+  examples: ['image catalog list', 'image catalog list -o wide'],
   run: ({ session }) =>
     session.print({
       json: { images: IMAGE_CATALOG },
       names: IMAGE_CATALOG.map(({ name }) => `image/${name}`),
-      human: ({ format, headers, paint }) =>
-        createTable(COLUMNS, { wide: format === 'wide', headers, paint }).rows(IMAGE_CATALOG),
+      human: (style) => renderTable(COLUMNS, IMAGE_CATALOG, style),
     }),
 })
 

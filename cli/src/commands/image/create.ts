@@ -38,7 +38,7 @@ export const create = defineVerb({
     fromVolume: text('name', 'volume to copy, as it is now', { complete: 'volume' }),
     sha256: text('sum', 'expected SHA-256 checksum of the file'),
     sha512: text('sum', 'expected SHA-512 checksum of the file'),
-    maxSize: sizeBytes('refuse an image with a larger virtual size (default: 16TiB)'),
+    maxSize: sizeBytes('refuse an image with a larger virtual size (default: 16TiB)', 'capacity'),
     tenant: text(
       'name',
       "owning tenant (default: the token's tenant, or shared with all tenants)",

@@ -1,7 +1,7 @@
 /** `keelson image`: manage VM disk images. */
 
 import { defineNoun } from '../../noun/index.ts'
-import { text } from '../../verb/index.ts'
+import { defineGroup, text } from '../../verb/index.ts'
 import { catalog } from './catalog.ts'
 import { create } from './create.ts'
 import { imageKind } from './kind.ts'
@@ -26,5 +26,5 @@ export const image = defineNoun(
     wait: waitForImage,
     manifest: { spec: 'completed' },
   },
-  [create, catalog],
+  [create, defineGroup('catalog', 'list the official cloud images', [catalog])],
 )

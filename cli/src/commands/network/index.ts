@@ -1,14 +1,14 @@
 /** `keelson network`: manage tenants' layer 2 networks across nodes. */
 
 import { defineNoun } from '../../noun/index.ts'
-import { text } from '../../verb/index.ts'
+import { defineGroup, text } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { networkKind } from './kind.ts'
 import { exportedSpec, withSubnetDefaults } from './manifest.ts'
 import { ports } from './ports.ts'
 import { trace } from './trace.ts'
 import { update } from './update.ts'
-import { wait, waitForNetwork } from './wait.ts'
+import { waitForNetwork } from './wait.ts'
 
 /** The noun. */
 export const network = defineNoun(
@@ -30,5 +30,5 @@ export const network = defineNoun(
     wait: waitForNetwork,
     manifest: { spec: 'completed', complete: withSubnetDefaults, exported: exportedSpec },
   },
-  [create, update, ports, trace, wait],
+  [create, update, defineGroup('port', "list a network's ports", [ports]), trace],
 )

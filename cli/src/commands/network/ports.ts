@@ -1,4 +1,4 @@
-/** `keelson network ports`: list a network's ports with their VMs, nodes and addresses. */
+/** `keelson network port list`: list a network's ports with their VMs, nodes and addresses. */
 import {
   ListNetworkPortsResponse,
   type NetworkPort,
@@ -46,16 +46,16 @@ function idOf({ interface: name, virtualMachine }: NetworkPort): string {
   return `${virtualMachine}/${name}`
 }
 
-/** `network ports`. */
+/** `network port list`. */
 export const ports = defineVerb({
-  name: 'ports',
+  name: 'list',
   summary: "list a network's ports with their VMs, nodes and addresses",
   description:
     'A port is one interface of a VM. To bind an Open vSwitch interface to a port, add it to ' +
     'the integration bridge with external_ids:iface-id=<id>.',
   args: { name: argument('name of the network', 'network') },
   flags: { node: text('name', 'filter by node', { complete: 'node' }) },
-  examples: ['network ports lan', 'network ports lan --node n1 -o json'],
+  examples: ['network port list lan', 'network port list lan --node n1 -o json'],
   async run({ args: { name }, flags: { node = '' }, session }) {
     const client = await session.client()
     const { first, items } = await listPages(

@@ -1,5 +1,5 @@
 /**
- * `keelson network trace`: check whether a VM can reach a destination, and which rule allows or
+ * `keelson network explain`: check whether a VM can reach a destination, and which rule allows or
  * blocks it.
  */
 import {
@@ -31,9 +31,9 @@ const STEPS: readonly Column<TraceStep>[] = [
   { title: 'WHY', cell: ({ message }) => message },
 ]
 
-/** `network trace`. */
+/** `network explain`. */
 export const trace = defineVerb({
-  name: 'trace',
+  name: 'explain',
   summary: 'check whether a VM can reach a destination, and which rule allows or blocks it',
   description:
     'Evaluates the configuration and reported status of nodes, networks, routers and security ' +
@@ -45,7 +45,7 @@ export const trace = defineVerb({
   flags: {
     port: text('protocol[:port]', 'protocol and port, such as tcp:443 or icmp (default: any)'),
   },
-  examples: ['network trace web db --port tcp:5432', 'network trace web 192.0.2.1 --port icmp'],
+  examples: ['network explain web db --port tcp:5432', 'network explain web 192.0.2.1 --port icmp'],
   async run({ args: { from, to }, flags, session }) {
     const client = await session.client()
     const { tracePackets } = NetworkServiceService

@@ -1,16 +1,9 @@
-/** `keelson network wait`: wait until a network is ready on all nodes that use it. */
-import {
-  GetNetworkResponse,
-  type Network,
-  NetworkPhase,
-  NetworkServiceService,
-  WatchType,
-} from '@keelson/shared/api'
+/** Waits until a network is ready on all nodes that use it. */
+import { type Network, NetworkPhase, NetworkServiceService, WatchType } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { type Wait, type WatchStep, waitFor } from '../../client/index.ts'
-import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, type Session, toggle } from '../../verb/index.ts'
+import type { Session } from '../../verb/index.ts'
 import { networkErrorMessages, networkKind, networkPhase } from './kind.ts'
 
 /** How often a network is asked for again. */
@@ -71,24 +64,3 @@ function verdict({ meta, status }: Network): 'done' | 'waiting' | KeelsonError {
     return new KeelsonError('ABORTED', `network "${meta.name}" is being deleted`)
   return status?.phase === NetworkPhase.NETWORK_PHASE_READY ? 'done' : 'waiting'
 }
-
-/** `network wait`. */
-export const wait = defineVerb({
-  name: 'wait',
-  summary: 'wait until a network is ready on all nodes that use it',
-  args: { name: argument('name of the network', 'network') },
-  flags: { gone: toggle('wait until the network is deleted from all nodes') },
-  examples: ['network wait lan --timeout 5m', 'network wait lan --gone'],
-  async run({ args: { name }, flags: { gone }, session }) {
-    const client = await session.client()
-    const asked = client.call(NetworkServiceService.getNetwork, { name })
-    const answer = gone ? await ifFound(asked) : await asked
-    if (!gone || answer) {
-      const found = requireResponseField(answer?.network, `network "${name}"`)
-      const network = await waitForNetwork(session, found, gone ? 'gone' : 'ready')
-      const json = GetNetworkResponse.toJSON({ network })
-      if (!gone) return session.print(rowView(networkKind, network, json))
-    }
-    await session.print(outcomeView(`network/${name}`, 'is gone', {}))
-  },
-})

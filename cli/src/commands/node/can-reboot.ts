@@ -1,17 +1,17 @@
-/** `keelson node can-reboot`: check whether a node is safe to reboot. */
+/** `keelson node maintenance verify`: check whether a node is safe to reboot. */
 import { CheckRebootResponse, NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { argument, defineVerb } from '../../verb/index.ts'
 
-/** `node can-reboot`. */
+/** `node maintenance verify`. */
 export const canReboot = defineVerb({
-  name: 'can-reboot',
+  name: 'verify',
   summary: 'check whether a node is safe to reboot',
   description:
     'A reboot is safe if every volume stays available and keeps an up-to-date replica. Exits ' +
     'with 0 if it is safe and 4 if not.',
   args: { name: argument('name of the node', 'node') },
-  examples: ['node can-reboot n1', 'node can-reboot n1 -o json'],
+  examples: ['node maintenance verify n1', 'node maintenance verify n1 -o json'],
   async run({ args: { name }, session }) {
     const client = await session.client()
     const response = await client.call(NodeServiceService.checkReboot, { name })

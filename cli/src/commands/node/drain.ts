@@ -1,5 +1,5 @@
 /**
- * `keelson node drain` and `restore`: move all VMs and replicas off a node, or return it to
+ * `keelson node drain` and `resume`: move all VMs and replicas off a node, or return it to
  * service.
  */
 import {
@@ -17,6 +17,7 @@ import {
   argument,
   defineVerb,
   durationMs,
+  hidden,
   mutationFlags,
   optionalArguments,
   type Session,
@@ -36,27 +37,25 @@ import { nodesOrRack } from './targets.ts'
 /** `node drain`. */
 export const drain = defineVerb({
   name: 'drain',
-  summary: 'cordon a node and move its VMs and replicas away, or only its VMs (maintenance mode)',
+  summary: 'cordon a node and move its VMs and replicas away',
   description:
     'Kubernetes pods are evicted first. Each replica is recreated and synchronized elsewhere ' +
     'before it is removed. The drain runs in the background and survives a coordinator ' +
     'restart; cancelling its operation lets running moves finish. Exits with 4 if something ' +
-    'cannot be moved. Use node restore to end the drain.',
+    'cannot be moved. Use node resume to end the drain. For a short outage, use node ' +
+    'maintenance instead.',
   args: { nodes: optionalArguments('names of the nodes', 'node') },
   flags: {
     rack: text('name', 'select all nodes in this rack'),
-    keepReplicas: toggle('maintenance mode: move only VMs and NAT gateways'),
-    for: durationMs(
-      'with --keep-replicas: how long replicas wait for the node before they are rebuilt (default: 2h)',
-    ),
+    keepReplicas: hidden(toggle('the same as node maintenance enable')),
+    for: hidden(durationMs('with --keep-replicas: the same as its --duration')),
     plan: text('id', 'run exactly the plan with this ID from a dry run, or fail'),
-    bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB'),
+    bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB', 'rate'),
     concurrency: wholeNumber('count', 'maximum concurrent moves per node (default: 2)', [1, 64]),
     ...mutationFlags,
     ...waitFlags,
   },
   examples: [
-    'node drain n1 --keep-replicas --for 4h',
     'node drain n1 --dry-run',
     'node drain n1 --plan drain-3f2a91c0',
     'node drain n1 --bandwidth 100MiB --timeout 4h',
@@ -157,16 +156,16 @@ async function planDrains(
   requireNoBlockers(response.steps)
 }
 
-/** `node restore`. */
+/** `node resume`. */
 export const restore = defineVerb({
-  name: 'restore',
+  name: 'resume',
   summary: 'return a drained node to service',
   description:
     'After maintenance mode, running VMs live-migrate back in the background, once their ' +
     'replicas have resynced. After a full drain, use placement rebalance.',
   args: { name: argument('name of the node', 'node') },
   flags: { leaveVms: toggle('do not move VMs back'), ...mutationFlags },
-  examples: ['node restore n1', 'node restore n1 --leave-vms', 'node restore n1 --dry-run'],
+  examples: ['node resume n1', 'node resume n1 --leave-vms', 'node resume n1 --dry-run'],
   async run({ args: { name }, flags: { dryRun, leaveVms }, session }) {
     const client = await session.client()
     const request = { name, dryRun, leaveVms: leaveVms || undefined }

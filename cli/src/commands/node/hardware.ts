@@ -1,18 +1,26 @@
-/** `keelson node hardware`: show a node's hardware report. */
+/** `keelson node hardware show`: show a node's hardware report. */
 import { GetNodeHardwareResponse, NodeServiceService } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { printMetrics, toPeriodSeconds } from '../../noun/index.ts'
 import { describe } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
-import { argument, choices, defineVerb, durationMs, text, toggle } from '../../verb/index.ts'
+import {
+  argument,
+  choices,
+  defineVerb,
+  durationMs,
+  renamed,
+  text,
+  toggle,
+} from '../../verb/index.ts'
 import { printDeviations } from '../profile/deviations.ts'
 import { describeHardware, printDifferences, printTimeline, SECTIONS } from './hardware/index.ts'
 
 const HOUR_MS = 3_600_000
 
-/** `node hardware`. */
+/** `node hardware show`. */
 export const hardware = defineVerb({
-  name: 'hardware',
+  name: 'show',
   summary: "show a node's hardware report",
   description:
     'Values that could not be read are listed under their section with the reason. -o wide ' +
@@ -28,19 +36,19 @@ export const hardware = defineVerb({
       { complete: 'node' },
     ),
     history: toggle('show the history of hardware changes'),
-    readings: toggle('show metrics such as memory and load for the last hour'),
-    since: durationMs('with --history or --readings: time range to show'),
+    readings: renamed('metrics', toggle('show metrics such as memory and load for the last hour')),
+    since: durationMs('with --history or --metrics: time range to show'),
   },
   examples: [
-    'node hardware n1',
-    'node hardware n1 --section disks -o wide',
-    'node hardware n1 --section cpu,numa,memory',
-    'node hardware n1 --diff n2',
-    'node hardware n1 --diff @yesterday',
-    'node hardware n1 --diff @profile',
-    'node hardware n1 --history --since 30d',
-    'node hardware n1 --readings --since 6h',
-    'node hardware n1 -o json',
+    'node hardware show n1',
+    'node hardware show n1 --section disks -o wide',
+    'node hardware show n1 --section cpu,numa,memory',
+    'node hardware show n1 --diff n2',
+    'node hardware show n1 --diff @yesterday',
+    'node hardware show n1 --diff @profile',
+    'node hardware show n1 --history --since 30d',
+    'node hardware show n1 --metrics --since 6h',
+    'node hardware show n1 -o json',
   ],
   async run({ args: { name }, flags, session }) {
     const { diff, history, readings, section, since } = flags

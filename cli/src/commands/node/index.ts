@@ -1,14 +1,15 @@
 /** `keelson node`: inspect, label, taint, cordon, drain, reboot, enroll and delete nodes. */
 
-import { defineNoun, metricsVerb } from '../../noun/index.ts'
+import { defineNoun, metricsVerbs } from '../../noun/index.ts'
+import { defineGroup } from '../../verb/index.ts'
 import { add, enroll } from '../setup/index.ts'
-import { canReboot } from './can-reboot.ts'
 import { confirmOff } from './confirm-off.ts'
 import { cordon, uncordon } from './cordon.ts'
 import { nodeDefinition } from './definition.ts'
 import { drain, restore } from './drain.ts'
 import { exportHardware } from './export.ts'
 import { hardware } from './hardware.ts'
+import { maintenance } from './maintenance.ts'
 import { outliers } from './outliers.ts'
 import { power } from './power.ts'
 import { reboot } from './reboot.ts'
@@ -16,29 +17,31 @@ import { revoke } from './revoke.ts'
 import { taint } from './taint.ts'
 import { unenroll } from './unenroll.ts'
 import { upgrade } from './upgrade.ts'
-import { witness } from './witness.ts'
+import { update, witness } from './witness.ts'
 
 /** The noun. */
 export const node = defineNoun(
   'manage nodes: enrollment, hardware, labels, maintenance',
   nodeDefinition,
   [
-    hardware,
-    metricsVerb(nodeDefinition),
-    outliers,
+    defineGroup('hardware', "show a node's hardware", [hardware]),
+    metricsVerbs(nodeDefinition),
+    defineGroup('outlier', 'find nodes that differ from others of their model', [outliers]),
     exportHardware,
     taint,
+    update,
     witness,
     cordon,
     uncordon,
-    canReboot,
+    maintenance,
     reboot,
     drain,
     restore,
     confirmOff,
     power,
     add,
-    enroll,
+    // The same as `node add --agent-only`.
+    { ...enroll, hidden: true },
     upgrade,
     unenroll,
     revoke,

@@ -1,5 +1,5 @@
 /**
- * `keelson node outliers`: find nodes whose hardware or settings differ from others of the same
+ * `keelson node outlier list`: find nodes whose hardware or settings differ from others of the same
  * model.
  */
 import { comparableSections, listHardwareParts } from '@keelson/shared/model'
@@ -11,18 +11,18 @@ import {
   type Outlier,
 } from './hardware/index.ts'
 
-/** `node outliers`. */
+/** `node outlier list`. */
 export const outliers = defineVerb({
-  name: 'outliers',
+  name: 'list',
   summary: 'find nodes whose hardware or settings differ from others of the same model',
   description:
     'Compares nodes of the same server model and shows where one differs from the majority, ' +
     'such as a missing DIMM, older disk firmware or a slower link.',
   flags: { selector: listingFlags.selector },
   examples: [
-    'node outliers',
-    'node outliers -l topology.kubernetes.io/rack=a',
-    'node outliers -o json',
+    'node outlier list',
+    'node outlier list -l topology.kubernetes.io/rack=a',
+    'node outlier list -o json',
   ],
   async run({ flags, session }) {
     const client = await session.client()
@@ -37,10 +37,10 @@ export const outliers = defineVerb({
     await session.print({
       json: { outliers: found },
       names: [...new Set(found.map(({ node }) => `node/${node}`))],
-      human: ({ headers, paint }) =>
-        found.length === 0
+      human: (style) =>
+        found.length === 0 && style.format !== 'csv'
           ? `no outliers among ${nodes.size} nodes\n`
-          : renderTable(columns, found, { headers, paint, wide: false }),
+          : renderTable(columns, found, style),
     })
   },
 })

@@ -3,6 +3,7 @@ import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { cancel } from './cancel.ts'
 import { operationKind } from './kind.ts'
+import { waitVerb } from './wait.ts'
 import { watch } from './watch.ts'
 
 export { waitForOperation } from './wait.ts'
@@ -20,5 +21,5 @@ export const operation = defineNoun(
       examples: ['operation list --subject volume/data', 'operation list --limit 5'],
     },
   },
-  [watch, cancel],
+  [watch, waitVerb, cancel],
 )

@@ -1,10 +1,15 @@
 /** Waits until a long-running operation, such as a replica move, has succeeded. */
-import { type Operation, OperationKind, OperationServiceService } from '@keelson/shared/api'
+import {
+  GetOperationResponse,
+  type Operation,
+  OperationKind,
+  OperationServiceService,
+} from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Wait, waitFor } from '../../client/index.ts'
-import { requireResponseField } from '../../resource/index.ts'
-import type { Session } from '../../verb/index.ts'
-import { isRunning, operationPhase } from './kind.ts'
+import { requireResponseField, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, type Session } from '../../verb/index.ts'
+import { isRunning, operationKind, operationPhase } from './kind.ts'
 
 /** Operations copy data and end on their own; users can set a shorter timeout. */
 const PATIENCE_MS = 24 * 3_600_000
@@ -39,6 +44,20 @@ export async function waitForOperation(session: Session, name: string): Promise<
   const { givenTimeoutMs: timeoutMs = PATIENCE_MS, progress, terminal } = session
   return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })
 }
+
+/** `operation wait`. */
+export const waitVerb = defineVerb({
+  name: 'wait',
+  summary: 'wait until an operation has ended, and fail unless it succeeded',
+  args: { name: argument('name of the operation', 'operation') },
+  examples: ['operation wait op-0f9d5c1e-2a6b --timeout 1h'],
+  async run({ args: { name }, session }) {
+    const operation = await waitForOperation(session, name)
+    await session.print(
+      rowView(operationKind, operation, GetOperationResponse.toJSON({ operation })),
+    )
+  },
+})
 
 function adviceOf({ waiting }: Operation): string {
   return waiting?.remedy ? `; waiting for ${waiting.reason}; ${waiting.remedy}` : ''

@@ -1,7 +1,9 @@
 /**
- * `keelson placement capacity`: count how many more VMs or volumes fit, and which resource runs out
- * first.
+ * `keelson placement capacity show`: count how many more VMs or volumes fit, and which resource
+ * runs out first.
  */
+
+import { resolve } from 'node:path'
 import {
   type CapacityCount,
   type DomainCapacity,
@@ -15,7 +17,7 @@ import { usageError } from '../../errors/index.ts'
 import { readDocument } from '../../files/index.ts'
 import { type Column, describe, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
-import { defineVerb, type Flag, text } from '../../verb/index.ts'
+import { defineVerb, type Flag, renamed, text } from '../../verb/index.ts'
 import { FLAVOR_HELP, parseFlavor, parseVmDemand, parseVolumeDemand } from './flavor.ts'
 import { expandLabelAlias } from './label.ts'
 
@@ -40,9 +42,9 @@ function flavors(summary: string): Flag<readonly string[]> {
   }
 }
 
-/** `placement capacity`. */
+/** `placement capacity show`. */
 export const capacity = defineVerb({
-  name: 'capacity',
+  name: 'show',
   summary: 'count how many more VMs or volumes fit, and which resource runs out first',
   description:
     'Each flavor is counted separately: with all nodes up, with N+1 reserve for any node, and ' +
@@ -53,22 +55,27 @@ export const capacity = defineVerb({
     flavors: text('path', 'YAML file with a list of flavors, or a mapping of names to flavors', {
       complete: 'file',
     }),
-    domain: text('label', 'failure domain: rack (the default), zone or a node label'),
+    domain: renamed(
+      'failure-domain',
+      text('label', 'failure domain: rack (the default), zone or a node label'),
+    ),
     selector: text('selector', 'only nodes with matching labels, such as "tier=gold"', {
       short: 'l',
     }),
   },
   examples: [
-    'placement capacity',
-    'placement capacity --vm 4cpu,16GiB,100GiB,r2',
-    'placement capacity --volume 100GiB,r3,class=fast --domain zone',
-    'placement capacity --flavors flavors.yaml -o json',
+    'placement capacity show',
+    'placement capacity show --vm 4cpu,16GiB,100GiB,r2',
+    'placement capacity show --volume 100GiB,r3,class=fast --failure-domain zone',
+    'placement capacity show --flavors flavors.yaml -o json',
   ],
   async run({ flags, session }) {
     const asked: Flavor[] = [
       ...flags.vm.map(vmFlavor),
       ...flags.volume.map(volumeFlavor),
-      ...(flags.flavors === undefined ? [] : await readFlavors(flags.flavors)),
+      ...(flags.flavors === undefined
+        ? []
+        : await readFlavors(flags.flavors, session.terminal.directory)),
     ]
     const domain = expandLabelAlias(flags.domain ?? 'rack')
     if (domain === '')
@@ -94,8 +101,8 @@ function volumeFlavor(text: string): Flavor {
 }
 
 /** A list of flavors, or a map of names and flavors. */
-async function readFlavors(path: string): Promise<Flavor[]> {
-  const value = await readDocument(path)
+async function readFlavors(path: string, directory: string): Promise<Flavor[]> {
+  const value = await readDocument(resolve(directory, path), path)
   if (value === null || typeof value !== 'object' || Object.keys(value).length === 0)
     throw usageError(`${path} has no flavors in it`, FLAVOR_HELP)
   return Object.entries(value).map(([key, flavor]) => {

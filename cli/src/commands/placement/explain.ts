@@ -1,17 +1,10 @@
-/** `keelson placement explain`: explain why a node was chosen or rejected. */
+/** `keelson vm explain` and `volume explain`: explain why a node was chosen or rejected. */
 import {
   ExplainVirtualMachineResponse,
   ExplainVolumeResponse,
   PlacementServiceService,
 } from '@keelson/shared/api'
-import {
-  argument,
-  defineVerb,
-  text,
-  toggle,
-  type VerbGroup,
-  wholeNumber,
-} from '../../verb/index.ts'
+import { argument, defineVerb, text, toggle, wholeNumber } from '../../verb/index.ts'
 import { FLAVOR_HELP, isFlavor, parseVmDemand, parseVolumeDemand } from './flavor.ts'
 import { explanationView } from './report-view.ts'
 
@@ -24,8 +17,9 @@ const flags = {
   full: toggle('show the result for every candidate, not only the closest ones'),
 } as const
 
-const volume = defineVerb({
-  name: 'volume',
+/** `volume explain`. */
+export const explainVolume = defineVerb({
+  name: 'explain',
   summary: 'explain the placement of an existing or planned volume',
   description:
     'An existing volume is evaluated on its current nodes, as if it had been placed last. ' +
@@ -33,9 +27,9 @@ const volume = defineVerb({
   args: { subject: argument('name of a volume, or a flavor such as 100GiB,r3', 'volume') },
   flags,
   examples: [
-    'placement explain volume data',
-    'placement explain volume 100GiB,r3,class=fast',
-    'placement explain volume data --why-not n4',
+    'volume explain data',
+    'volume explain 100GiB,r3,class=fast',
+    'volume explain data --why-not n4',
   ],
   async run({ args: { subject }, flags: { at, full, whyNot }, session }) {
     const client = await session.client()
@@ -53,19 +47,16 @@ const volume = defineVerb({
   },
 })
 
-const vm = defineVerb({
-  name: 'vm',
+/** `vm explain`. */
+export const explainVm = defineVerb({
+  name: 'explain',
   summary: 'explain the placement of an existing or planned VM',
   description:
     'An existing VM is evaluated on its current node, as if it had been placed last. ' +
     FLAVOR_HELP,
   args: { subject: argument('name of a VM, or a flavor such as 4cpu,16GiB,100GiB,r2', 'vm') },
   flags,
-  examples: [
-    'placement explain vm web',
-    'placement explain vm 4cpu,16GiB,100GiB,r2',
-    'placement explain vm web --why-not n4',
-  ],
+  examples: ['vm explain web', 'vm explain 4cpu,16GiB,100GiB,r2', 'vm explain web --why-not n4'],
   async run({ args: { subject }, flags: { at, full, whyNot }, session }) {
     const client = await session.client()
     const response = await client.call(PlacementServiceService.explainVirtualMachine, {
@@ -81,10 +72,3 @@ const vm = defineVerb({
     await session.print(explanationView(response, json, { title, full }))
   },
 })
-
-/** `placement explain`. */
-export const explain: VerbGroup = {
-  name: 'explain',
-  summary: 'explain why a node was chosen or rejected',
-  verbs: [volume, vm],
-}

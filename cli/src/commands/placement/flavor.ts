@@ -13,7 +13,7 @@ import {
   VolumeLocality,
 } from '@keelson/shared/api'
 import { parseBitRate } from '@keelson/shared/bit-rate'
-import { parseSize } from '@keelson/shared/model'
+import { parseMemory, parseSizeInput } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 
 /** What a flavor can say, for help texts. */
@@ -39,7 +39,7 @@ export function isFlavor(text: string): boolean {
 /** The words of a flavor, sorted by what they mean. */
 interface Words {
   readonly cpus: number
-  readonly sizes: readonly number[]
+  readonly sizes: readonly string[]
   readonly replicas: number
   readonly switches: ReadonlySet<string>
   readonly values: ReadonlyMap<string, readonly string[]>
@@ -51,7 +51,7 @@ const KEYS = ['class', 'pool', 'tenant', 'hugepages', 'device', 'volume', 'netwo
 function wordsOf(text: string): Words {
   let cpus = 0
   let replicas = 0
-  const sizes: number[] = []
+  const sizes: string[] = []
   const switches = new Set<string>()
   const values = new Map<string, string[]>()
   for (const word of text.split(',').map((part) => part.trim())) {
@@ -61,7 +61,7 @@ function wordsOf(text: string): Words {
       values.set(key, [...(values.get(key) ?? []), word.slice(at + 1)])
     else if (CPUS.test(word)) cpus = cpusOf(word)
     else if (REPLICAS.test(word)) replicas = Number(REPLICAS.exec(word)![1])
-    else if (SIZE.test(word)) sizes.push(parseSize(word))
+    else if (SIZE.test(word)) sizes.push(word)
     else if (SWITCHES.includes(word)) switches.add(word)
     else throw usageError(`unknown option "${word}" in flavor "${text}"`, FLAVOR_HELP)
   }
@@ -80,15 +80,15 @@ export function parseVolumeDemand(text: string): VolumeDemand {
   if (words.cpus > 0)
     throw usageError(`"${text}" has CPUs, so it is a VM flavor, not a volume flavor`)
   if (words.sizes.length !== 1) throw usageError(`volume flavor "${text}" needs exactly one size`)
-  return newVolume(words, words.sizes[0]!)
+  return newVolume(words, parseSizeInput(words.sizes[0]!, 'volume'))
 }
 
 /** Parses VM requirements such as "4cpu,16GiB,100GiB,r2"; throws a usage error if invalid. */
 export function parseVmDemand(text: string): VirtualMachineDemand {
   const words = wordsOf(text)
   const { cpus, sizes, switches, values } = words
-  const [memoryBytes, ...volumes] = sizes
-  if (cpus === 0 || memoryBytes === undefined)
+  const [memory, ...volumes] = sizes
+  if (cpus === 0 || memory === undefined)
     throw usageError(`"${text}" needs CPUs and memory, such as 4cpu,16GiB`)
   const networks = (values.get('network') ?? []).map(networkOf)
   return VirtualMachineDemand.fromPartial({
@@ -97,14 +97,14 @@ export function parseVmDemand(text: string): VirtualMachineDemand {
       cpuPolicy: switches.has('dedicated')
         ? CpuPolicy.CPU_POLICY_DEDICATED
         : CpuPolicy.CPU_POLICY_SHARED,
-      memoryBytes: BigInt(memoryBytes),
-      hugepageSizeBytes: BigInt(parseSize(lastOf(values, 'hugepages') || '0')),
+      memoryBytes: BigInt(parseMemory(memory)),
+      hugepageSizeBytes: BigInt(parseMemory(lastOf(values, 'hugepages') || '0')),
       devices: (values.get('device') ?? []).map(deviceOf),
     }),
     networks: networks.map(({ network }) => network),
     networkReservations: networks.filter(({ bitsPerSecond }) => bitsPerSecond > 0n),
     volumes: [...(values.get('volume') ?? [])],
-    newVolumes: volumes.map((sizeBytes) => newVolume(words, sizeBytes)),
+    newVolumes: volumes.map((size) => newVolume(words, parseSizeInput(size, 'capacity'))),
     volumeLocality: switches.has('local')
       ? VolumeLocality.VOLUME_LOCALITY_REQUIRED
       : VolumeLocality.VOLUME_LOCALITY_PREFERRED,

@@ -1,10 +1,9 @@
 /**
- * `keelson placement`: explain decisions, plan capacity, simulate failures, verify guarantees and
+ * `keelson placement`: plan capacity, simulate failures, verify guarantees and
  * manage policies.
  */
-import type { VerbGroup } from '../../verb/index.ts'
+import { defineGroup, type VerbGroup } from '../../verb/index.ts'
 import { capacity } from './capacity.ts'
-import { explain } from './explain.ts'
 import { policy } from './policy/index.ts'
 import { rebalance } from './rebalance/index.ts'
 import { verify } from './verify.ts'
@@ -13,6 +12,12 @@ import { whatIf } from './what-if.ts'
 /** The noun. */
 export const placement: VerbGroup = {
   name: 'placement',
-  summary: 'explain placement, plan capacity and rebalance',
-  verbs: [explain, capacity, whatIf, verify, rebalance, policy],
+  summary: 'plan capacity, simulate failures and rebalance',
+  verbs: [
+    defineGroup('capacity', 'show how many more VMs or volumes fit', [capacity]),
+    whatIf,
+    verify,
+    rebalance,
+    policy,
+  ],
 }

@@ -11,7 +11,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, enumLabel, type Tone, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
-import { defineVerb, text, texts, toggle, wholeNumber } from '../../verb/index.ts'
+import { defineVerb, renamed, text, texts, toggle, wholeNumber } from '../../verb/index.ts'
 import { expandLabelAlias, shortLabel } from './label.ts'
 import { shortageColumns } from './shortage.ts'
 
@@ -26,10 +26,13 @@ export const verify = defineVerb({
   name: 'verify',
   summary: 'verify that workloads survive the loss of any failure domain',
   description:
-    'Without --domain, checks the guarantees in the placement policies. Exits with 4 if a VM ' +
+    'Without --failure-domain, checks the guarantees in the placement policies. Exits with 4 if a VM ' +
     'or volume could not recover from the loss of a domain. Nothing is changed.',
   flags: {
-    domain: texts('label', 'failure domain: node, rack, zone or a node label; may be repeated'),
+    domain: renamed(
+      'failure-domain',
+      texts('label', 'failure domain: node, rack, zone or a node label; may be repeated'),
+    ),
     losses: wholeNumber(
       'count',
       'number of failure domains lost at the same time (default: 1)',
@@ -40,8 +43,8 @@ export const verify = defineVerb({
   },
   examples: [
     'placement verify',
-    'placement verify --domain rack',
-    'placement verify --domain node --losses 2 --full',
+    'placement verify --failure-domain rack',
+    'placement verify --failure-domain node --losses 2 --full',
   ],
   async run({ flags, session }) {
     const client = await session.client()

@@ -1,4 +1,4 @@
-/** `keelson placement what-if`: simulate failures and changes without affecting the cluster. */
+/** `keelson placement simulate`: simulate failures and changes without affecting the cluster. */
 import {
   type ImpactCount,
   impactKindToJSON,
@@ -26,9 +26,9 @@ import { parseSteps, STEPS_HELP } from './what-if-steps.ts'
 /** Impacts and moves of a step that are shown unless all are asked for. */
 const SHOWN = 10
 
-/** `placement what-if`. */
+/** `placement simulate`. */
 export const whatIf = defineVerb({
-  name: 'what-if',
+  name: 'simulate',
   summary: 'simulate failures and changes without affecting the cluster',
   description: `Simulates the steps in order; separate them with "then". Steps: ${STEPS_HELP.join('; ')}.`,
   args: { steps: restArguments('steps to simulate, separated by "then"') },
@@ -42,12 +42,12 @@ export const whatIf = defineVerb({
     full: toggle('list every affected resource and every move'),
   },
   examples: [
-    'placement what-if fail rack=a',
-    'placement what-if fail n3 then return n3',
-    'placement what-if drain n2 then remove n7',
-    'placement what-if add nodes --profile ax162 --count 3 --labels rack=d',
-    'placement what-if add node --profile ax162 --count 3 then place 4cpu,16GiB --count 10',
-    'placement what-if add nodes like=n1 count=2 then place 4cpu,16GiB,100GiB,r2 count=10',
+    'placement simulate fail rack=a',
+    'placement simulate fail n3 then return n3',
+    'placement simulate drain n2 then remove n7',
+    'placement simulate add nodes --profile ax162 --count 3 --labels rack=d',
+    'placement simulate add node --profile ax162 --count 3 then place 4cpu,16GiB --count 10',
+    'placement simulate add nodes like=n1 count=2 then place 4cpu,16GiB,100GiB,r2 count=10',
   ],
   async run({ args, flags, session }) {
     const { steps, texts } = await parseSteps(args.steps, flags)

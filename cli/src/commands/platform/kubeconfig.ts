@@ -1,4 +1,4 @@
-/** `keelson platform kubeconfig`: print the Kubernetes administrator's kubeconfig. */
+/** `keelson platform kubeconfig show`: print the Kubernetes administrator's kubeconfig. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   createReport,
@@ -8,19 +8,24 @@ import {
   readAdminKubeconfig,
   recordedPlatform,
 } from '../../servers/index.ts'
-import { defineVerb, type Session, type Verb } from '../../verb/index.ts'
+import {
+  defineGroup,
+  defineVerb,
+  type Session,
+  type Verb,
+  type VerbGroup,
+} from '../../verb/index.ts'
 import { createLogins, type Logins, loginFlags } from '../cluster/lifecycle/index.ts'
 import { openNodes } from './cluster.ts'
 
 const { hostKey, identityFile, ssh } = loginFlags
 
-/** `platform kubeconfig`. */
-export const kubeconfig: Verb = defineVerb({
-  name: 'kubeconfig',
+const show: Verb = defineVerb({
+  name: 'show',
   summary: "print the Kubernetes administrator's kubeconfig",
   description: 'Reads it from a control plane node over SSH. It has all rights for up to a year.',
   flags: { ssh, identityFile, hostKey },
-  examples: ['platform kubeconfig'],
+  examples: ['platform kubeconfig show'],
   async run({ flags, session }) {
     // Reading needs no lock.
     using logins = createLogins(session, { ...flags, dryRun: true })
@@ -34,6 +39,9 @@ export const kubeconfig: Verb = defineVerb({
     })
   },
 })
+
+/** `platform kubeconfig`. */
+export const kubeconfig: VerbGroup = defineGroup('kubeconfig', show.summary, [show])
 
 /** Any control plane node that answers. Raises FAILED_PRECONDITION without one. */
 export async function openControlNode(session: Session, logins: Logins): Promise<PlatformServer> {

@@ -1,6 +1,6 @@
 /**
- * Implements `keelson pool recovery-key` and `pool unlock`, and handles the encryption flags of
- * `pool create`.
+ * Implements `keelson pool recovery-key show` and `pool unlock`, and handles the encryption flags
+ * of `pool create`.
  */
 import {
   type PoolEncryption,
@@ -110,16 +110,16 @@ function keyView(response: RevealRecoveryKeyResponse, more: object = {}): View {
   }
 }
 
-/** `pool recovery-key`. */
+/** `pool recovery-key show`. */
 export const recoveryKey = defineVerb({
-  name: 'recovery-key',
+  name: 'show',
   summary: "show an encrypted pool's recovery key, once",
   description:
     'Use it for a pool that was created with apply or --no-wait; otherwise pool create has ' +
     'already shown the key. The node unseals the key, and the coordinator does not store it.',
   args,
   flags: { node, ...mutationFlags },
-  examples: ['pool recovery-key n1/vault', 'pool recovery-key vault --node n1 -o json'],
+  examples: ['pool recovery-key show n1/vault', 'pool recovery-key show vault --node n1 -o json'],
   async run({ args: { name }, flags, session }) {
     const { dryRun } = flags
     if (!showsKey(session)) throw usageError('-o name would not show the key')

@@ -1,7 +1,7 @@
 /** `keelson pool`: manage storage pools. */
 
-import { defineNoun, metricsVerb, nodeScopedAddress } from '../../noun/index.ts'
-import { checkLostResourceFlags, lostResourceFlags, text } from '../../verb/index.ts'
+import { defineNoun, metricsVerbs, nodeScopedAddress } from '../../noun/index.ts'
+import { checkLostResourceFlags, defineGroup, lostResourceFlags, text } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { recoveryKey, unlock } from './encryption.ts'
 import { poolKind, poolProblems } from './kind.ts'
@@ -52,10 +52,10 @@ export const pool = defineNoun(
   },
   [
     create,
-    metricsVerb({ kind: poolKind, example: 'n1/local' }),
+    metricsVerbs({ kind: poolKind, example: 'n1/local' }),
     migrate,
     restore,
-    recoveryKey,
+    defineGroup('recovery-key', "show an encrypted pool's recovery key", [recoveryKey]),
     unlock,
   ],
 )

@@ -12,7 +12,7 @@ import { isImageCopy } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { listAll } from '../../noun/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, required, type Session, text } from '../../verb/index.ts'
+import { argument, defineVerb, renamed, required, type Session, text } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { migrationFlags } from '../volume/index.ts'
 
@@ -28,10 +28,13 @@ export const migrate = defineVerb({
     'interruption, run it again. It fails if a volume remains, and gives the reason for each. ' +
     'Cached images in the pool are deleted.',
   args: { name: argument('name of the pool on all nodes, or NODE/NAME', 'pool') },
-  flags: { to: required(text('pool', 'new pool', { complete: 'pool' })), ...migrationFlags },
+  flags: {
+    to: renamed('pool', required(text('name', 'new pool', { complete: 'pool' }))),
+    ...migrationFlags,
+  },
   examples: [
-    'pool migrate slow --to fast',
-    'pool migrate n1/plain --to vault --class secure --dry-run',
+    'pool migrate slow --pool fast',
+    'pool migrate n1/plain --pool vault --class secure --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
     if (name.split('/').at(-1) === flags.to) throw usageError('--to must name another pool')

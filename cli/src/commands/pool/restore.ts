@@ -1,13 +1,13 @@
-/** `keelson pool restore`: allow new volumes in a drained pool. */
+/** `keelson pool resume`: allow new volumes in a drained pool. */
 import { RestoreStoragePoolResponse, StoragePoolServiceService } from '@keelson/shared/api'
 import { parseNodeScopedName } from '../../noun/index.ts'
 import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, text } from '../../verb/index.ts'
 import { poolKind } from './kind.ts'
 
-/** `pool restore`. */
+/** `pool resume`. */
 export const restore = defineVerb({
-  name: 'restore',
+  name: 'resume',
   summary: 'allow new volumes in a drained pool',
   description:
     'A pool is closed to new volumes by disk drain, or automatically when a disk is predicted ' +
@@ -19,7 +19,7 @@ export const restore = defineVerb({
     }),
     ...mutationFlags,
   },
-  examples: ['pool restore n1/fast', 'pool restore fast --node n1 --dry-run'],
+  examples: ['pool resume n1/fast', 'pool resume fast --node n1 --dry-run'],
   async run({ args: { name }, flags: { dryRun, node }, session }) {
     const client = await session.client()
     const request = { ...parseNodeScopedName(name, node), dryRun }

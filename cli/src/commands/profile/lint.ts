@@ -1,19 +1,19 @@
-/** `keelson profile lint`: validate hardware profile files and their parent profiles. */
+/** `keelson profile verify`: validate hardware profile files and their parent profiles. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { HardwareProfileSpec } from '@keelson/shared/model'
 import { type ProfileFile, resolveProfile } from '@keelson/shared/profiles'
 import { defineVerb, restArguments, type Session } from '../../verb/index.ts'
 import { readProfileFile, readSpecs } from './read.ts'
 
-/** `profile lint`. */
+/** `profile verify`. */
 export const lint = defineVerb({
-  name: 'lint',
+  name: 'verify',
   summary: 'validate hardware profile files and their parent profiles',
   description:
     'Reports all errors at once. The coordinator is contacted only for parent profiles that ' +
     'are not among the files; if it is unreachable, they are skipped with a warning.',
   args: { file: restArguments('YAML files', 'file') },
-  examples: ['profile lint rack-a.yaml', 'profile lint base.yaml rack-a.yaml rack-b.yaml'],
+  examples: ['profile verify rack-a.yaml', 'profile verify base.yaml rack-a.yaml rack-b.yaml'],
   async run({ args: { file: files }, session }) {
     const own = await readAll(session, files)
     const specs = await specsFor(session, own)

@@ -6,6 +6,7 @@ import {
   type ListChange,
   optionalToggle,
   orNone,
+  renamed,
   repeated,
   text,
   texts,
@@ -16,15 +17,19 @@ export const specFlags = {
   network: texts('name|none', 'network to attach to the router; may be repeated', {
     complete: 'network',
   }),
-  exit: text('name|none', 'external VLAN or flat network for the NAT gateway', {
-    alias: 'external-network',
-    complete: 'network',
-  }),
-  floating: repeated(
-    'vm[=address]|none',
-    'assign a floating IP to a VM (default: the next free address); may be repeated',
-    orNone(parseFloating),
-    { alias: 'floating-ip' },
+  exit: renamed(
+    'external-network',
+    text('name|none', 'external VLAN or flat network for the NAT gateway', {
+      complete: 'network',
+    }),
+  ),
+  floating: renamed(
+    'floating-ip',
+    repeated(
+      'vm[=address]|none',
+      'assign a floating IP to a VM (default: the next free address); may be repeated',
+      orNone(parseFloating),
+    ),
   ),
   peer: texts(
     'name|none',

@@ -16,9 +16,9 @@ export const restore = defineVerb({
     ...waitFlags,
   },
   examples: [
-    'snapshot restore data-monday --to data-restored',
-    'snapshot restore data-monday --to data-larger --size 20GiB',
-    'snapshot restore log-monday --to log-safe --replicas 2',
+    'snapshot restore data-monday --name data-restored',
+    'snapshot restore data-monday --name data-larger --size 20GiB',
+    'snapshot restore log-monday --name log-safe --replicas 2',
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()

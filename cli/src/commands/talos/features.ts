@@ -2,7 +2,7 @@
 import type { StoragePoolKind } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { hasDisklessClients, type TalosRole, type TalosVersion } from '../../talos/index.ts'
-import { choices, type Session, text, toggle } from '../../verb/index.ts'
+import { choices, renamed, type Session, text, toggle } from '../../verb/index.ts'
 import { readBundle } from '../bundle/options.ts'
 import { POOL_KINDS } from '../pool/kind.ts'
 
@@ -10,7 +10,7 @@ import { POOL_KINDS } from '../pool/kind.ts'
 export const featureFlags = {
   kind: choices(POOL_KINDS, 'pool kinds that the node will use'),
   replicated: toggle('enable DRBD replication'),
-  coordinator: toggle('prepare the node to run a coordinator too'),
+  coordinator: renamed('with-coordinator', toggle('prepare the node to run a coordinator too')),
   bundle: text('name', 'prepare the node for this bundle or bundle file', { complete: 'file' }),
 } as const
 

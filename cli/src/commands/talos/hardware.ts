@@ -1,4 +1,4 @@
-/** `keelson talos hardware`: show the hardware of a Talos node that has no agent. */
+/** `keelson talos hardware show`: show the hardware of a Talos node that has no agent. */
 import { hardwareInventoryCodec, hardwareInventoryToJson } from '@keelson/shared/codec'
 import { describe } from '../../output/index.ts'
 import {
@@ -10,9 +10,9 @@ import {
 import { choices, defineVerb, text } from '../../verb/index.ts'
 import { describeHardware, SECTIONS } from '../node/hardware/index.ts'
 
-/** `talos hardware`. */
+/** `talos hardware show`. */
 export const hardware = defineVerb({
-  name: 'hardware',
+  name: 'show',
   summary: 'show the hardware of a Talos node that has no agent',
   description:
     'Queries the Talos API directly; the role os:reader is enough and no coordinator is ' +
@@ -26,9 +26,9 @@ export const hardware = defineVerb({
     section: choices(SECTIONS, 'only these sections; may be repeated'),
   },
   examples: [
-    'talos hardware --talosconfig talosconfig --node 10.0.0.5',
-    'talos hardware --context rack-a --node 10.0.0.5 --section disks',
-    'talos hardware --node 10.0.0.5 -o json',
+    'talos hardware show --talosconfig talosconfig --node 10.0.0.5',
+    'talos hardware show --context rack-a --node 10.0.0.5 --section disks',
+    'talos hardware show --node 10.0.0.5 -o json',
   ],
   async run({ flags, session }) {
     const { context, terminal, timeoutMs } = session

@@ -1,5 +1,5 @@
 /** `keelson talos`: tools for Talos nodes, which have no shell or package manager. */
-import type { VerbGroup } from '../../verb/index.ts'
+import { defineGroup, type VerbGroup } from '../../verb/index.ts'
 import { apply } from './apply.ts'
 import { hardware } from './hardware.ts'
 import { patch } from './patch.ts'
@@ -10,5 +10,11 @@ import { upgrade } from './upgrade.ts'
 export const talos: VerbGroup = {
   name: 'talos',
   summary: 'inspect and configure Talos nodes',
-  verbs: [hardware, schematic, patch, apply, upgrade],
+  verbs: [
+    defineGroup('hardware', 'inspect a node that has no agent', [hardware]),
+    defineGroup('schematic', 'generate an Image Factory schematic', [schematic]),
+    defineGroup('patch', 'generate a machine configuration patch', [patch]),
+    apply,
+    upgrade,
+  ],
 }

@@ -1,4 +1,4 @@
-/** `keelson talos patch`: print the Talos machine configuration patch that the agent needs. */
+/** `keelson talos patch render`: print the machine configuration patch that the agent needs. */
 import { stringify } from 'yaml'
 import { usageError } from '../../errors/index.ts'
 import {
@@ -18,9 +18,9 @@ const USAGE = [
   '# and repeating it duplicates files, which can stop their boot.',
 ]
 
-/** `talos patch`. */
+/** `talos patch render`. */
 export const patch = defineVerb({
-  name: 'patch',
+  name: 'render',
   summary: 'print the machine configuration patch for a new Talos cluster',
   description:
     'The patch sets kernel modules, the LVM filter and kubelet mounts. Pass it to talosctl gen ' +
@@ -41,9 +41,9 @@ export const patch = defineVerb({
     ),
   },
   examples: [
-    'talos patch --kind LVM_THIN --replicated --talos-version v1.13.9 > patch.yaml',
-    'talos patch --kind ZFS_THIN,FILE_THIN --coordinator',
-    'talos patch --kind LVM_THIN --replicated --bundle paas-full > patch.yaml',
+    'talos patch render --kind LVM_THIN --replicated --talos-version v1.13.9 > patch.yaml',
+    'talos patch render --kind ZFS_THIN,FILE_THIN --with-coordinator',
+    'talos patch render --kind LVM_THIN --replicated --bundle paas-full > patch.yaml',
   ],
   async run({ flags, session }) {
     const { schematic, talosVersion: version } = flags

@@ -1,11 +1,11 @@
-/** `keelson talos schematic`: print the Image Factory schematic for the chosen features. */
+/** `keelson talos schematic render`: print the Image Factory schematic for the chosen features. */
 import { IMAGE_FACTORY, schematicOf, talosPatch } from '../../talos/index.ts'
 import { defineVerb, texts } from '../../verb/index.ts'
 import { featureFlags, readFeatures } from './features.ts'
 
-/** `talos schematic`. */
+/** `talos schematic render`. */
 export const schematic = defineVerb({
-  name: 'schematic',
+  name: 'render',
   summary: 'print the Image Factory schematic with the extensions that the agent needs',
   description:
     'Upload the schematic to the Image Factory, and pass its ID to talos patch or talos ' +
@@ -16,8 +16,8 @@ export const schematic = defineVerb({
     extension: texts('name', 'add an extension, such as siderolabs/intel-ucode; may be repeated'),
   },
   examples: [
-    'talos schematic --kind LVM_THIN --replicated > schematic.yaml',
-    'talos schematic --kind LVM_THIN --replicated --extension siderolabs/intel-ucode -o name',
+    'talos schematic render --kind LVM_THIN --replicated > schematic.yaml',
+    'talos schematic render --kind LVM_THIN --replicated --extension siderolabs/intel-ucode -o name',
   ],
   async run({ flags, session }) {
     const { extensions } = talosPatch(await readFeatures(session, flags))

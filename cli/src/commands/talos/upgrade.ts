@@ -13,7 +13,7 @@ import {
   runsInstaller,
   type TalosMachine,
 } from '../../talos/index.ts'
-import { defineVerb, valueFlag } from '../../verb/index.ts'
+import { defineVerb, renamed, valueFlag } from '../../verb/index.ts'
 import { rollOut, rolloutFlags } from './rollout.ts'
 import { type PlannedChange, surveyNodes } from './survey.ts'
 
@@ -30,13 +30,20 @@ export const upgrade = defineVerb({
     'reboot --rolling. Repeat the command to resume. Needs the role os:admin. --timeout limits ' +
     'the wait for each node (default: 10m).',
   flags: {
-    to: valueFlag('version', "Talos version (default: the node's)", parseTalosVersion),
+    to: renamed(
+      'talos-version',
+      valueFlag('version', "Talos version (default: the node's)", parseTalosVersion),
+    ),
     schematic: valueFlag('id', "Image Factory schematic (default: the node's)", parseSchematicId),
-    image: valueFlag('image', 'installer image, instead of --to and --schematic', parseInstaller),
+    image: valueFlag(
+      'image',
+      'installer image, instead of --talos-version and --schematic',
+      parseInstaller,
+    ),
     ...rolloutFlags,
   },
   examples: [
-    'talos upgrade --to v1.13.9 --dry-run',
+    'talos upgrade --talos-version v1.13.9 --dry-run',
     'talos upgrade --image registry.example/installer:v1.13.9 --node 10.0.0.5',
   ],
   async run({ flags, session }) {

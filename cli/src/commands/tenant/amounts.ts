@@ -1,29 +1,37 @@
 /** Parses the flags that set a tenant's quota, and formats quota and usage amounts for tables. */
 
 import type { TenantResources } from '@keelson/shared/api'
-import { parseSize } from '@keelson/shared/model'
+import { decimalMemoryWarning, parseSize, parseSizeInput } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { count, size } from '../../output/index.ts'
-import { decimal, type Flag, repeated, valueFlag, wholeNumber } from '../../verb/index.ts'
+import { decimal, type Flag, renamed, repeated, valueFlag, wholeNumber } from '../../verb/index.ts'
 import { parseBandwidthLimit } from '../workload-flags/index.ts'
 
 /** Unlike the size of a volume, a quota may be 0. */
 const sizeQuota = (summary: string): Flag<bigint | undefined> =>
-  valueFlag('size', summary, (text) => BigInt(parseSize(text)))
+  valueFlag('size', summary, (text) => BigInt(parseSizeInput(text, 'capacity')))
+
+/** Every decimal quota has always been valid, so "64G" is less than the memory of a 64G VM. */
+const memoryQuota: Flag<bigint | undefined> = {
+  ...valueFlag('size', 'memory quota for running VMs and pods', (text) =>
+    BigInt(parseSizeInput(text, 'memory')),
+  ),
+  warning: (text) => decimalMemoryWarning(text, parseSize(text)),
+}
 
 /** What a tenant may use; what is left out stays, or has no bound. */
 export const amountFlags = {
   cpu: decimal('count', 'vCPU quota for running VMs and pods', [0, 10_000_000]),
-  memory: sizeQuota('memory quota for running VMs and pods'),
+  memory: memoryQuota,
   storage: sizeQuota('quota for the total size of volumes and images'),
   classStorage: repeated(
     'class=size',
     'storage quota for one storage class; may be repeated',
-    (text) => pairOf(text, 'gold=100GiB', (amount) => BigInt(parseSize(amount))),
+    (text) => pairOf(text, 'gold=100GiB', (amount) => BigInt(parseSizeInput(amount, 'capacity'))),
   ),
   snapshots: sizeQuota('quota for the total size of snapshots'),
   backups: sizeQuota('quota for the data of backups, before compression'),
-  machines: wholeNumber('count', 'maximum number of VMs', [0, 1_000_000]),
+  machines: renamed('vms', wholeNumber('count', 'maximum number of VMs', [0, 1_000_000])),
   networks: wholeNumber('count', 'networks', [0, 1_000_000]),
   outsideAddresses: wholeNumber(
     'count',

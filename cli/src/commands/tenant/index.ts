@@ -1,7 +1,7 @@
 /** `keelson tenant`: manage tenants, their quotas and usage. */
 import { defineNoun, deleteVerb } from '../../noun/index.ts'
 import type { Resource } from '../../resource/index.ts'
-import { text, toggle } from '../../verb/index.ts'
+import { defineGroup, text, toggle } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { withCascade } from './delete.ts'
 import { tenantKind } from './kind.ts'
@@ -28,12 +28,14 @@ const definition: Resource<'Tenant'> = {
   manifest: { spec: 'completed', defaults: { quota: {} } },
 }
 
+/** `keelson usage`. */
+export const usageNoun = defineGroup('usage', "report tenants' resource usage", [usage])
+
 /** The noun. */
-export const tenant = defineNoun('manage tenants, quotas and usage', definition, [
+export const tenant = defineNoun('manage tenants and their quotas', definition, [
   create,
   quota,
-  usage,
-  kubeconfig,
+  defineGroup('kubeconfig', "give access to a tenant's Kubernetes namespace", [kubeconfig]),
   suspend,
   resume,
   withCascade(deleteVerb(definition)),

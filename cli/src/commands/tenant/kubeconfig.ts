@@ -1,4 +1,4 @@
-/** `keelson tenant kubeconfig`: print a kubeconfig for a tenant's namespace. */
+/** `keelson tenant kubeconfig create`: print a kubeconfig for a tenant's namespace. */
 import { AppServiceService, CreateKubeconfigResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView } from '../../resource/index.ts'
@@ -13,9 +13,9 @@ import {
 
 const LONGEST_SECONDS = 3_650 * 86_400
 
-/** `tenant kubeconfig`. */
+/** `tenant kubeconfig create`. */
 export const kubeconfig: Verb = defineVerb({
-  name: 'kubeconfig',
+  name: 'create',
   summary: "print a kubeconfig for a tenant's Kubernetes namespace",
   description:
     "The file contains a token of the tenant's service account, which manages the apps of the " +
@@ -26,7 +26,7 @@ export const kubeconfig: Verb = defineVerb({
     apiServer: text('url', 'URL of the Kubernetes API server (default: an address it advertises)'),
     ...mutationFlags,
   },
-  examples: ['tenant kubeconfig shop', 'tenant kubeconfig shop --valid-for 30d'],
+  examples: ['tenant kubeconfig create shop', 'tenant kubeconfig create shop --valid-for 30d'],
   async run({ args: { name }, flags: { apiServer = '', dryRun, validFor = 0 }, session }) {
     const validForSeconds = Math.ceil(validFor / 1_000)
     if (validForSeconds > LONGEST_SECONDS) throw usageError('--valid-for can be at most 3650d')

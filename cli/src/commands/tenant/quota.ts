@@ -1,4 +1,4 @@
-/** `keelson tenant quota`: change a tenant's quota. */
+/** `keelson tenant update`: change a tenant's quota. */
 import { TenantResources, TenantServiceService, UpdateTenantResponse } from '@keelson/shared/api'
 import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
@@ -6,9 +6,9 @@ import { argument, defineVerb, mutationFlags, texts } from '../../verb/index.ts'
 import { amountFlags, interfaceLimit, maxPriority, withAmounts } from './amounts.ts'
 import { tenantKind } from './kind.ts'
 
-/** `tenant quota`. */
+/** `tenant update`. */
 export const quota = defineVerb({
-  name: 'quota',
+  name: 'update',
   summary: "change a tenant's quota",
   description:
     'Omitted limits are unchanged. A quota below current usage removes nothing, but blocks new ' +
@@ -25,7 +25,7 @@ export const quota = defineVerb({
         'storage',
         'snapshots',
         'backups',
-        'machines',
+        'vms',
         'networks',
         'outside-addresses',
       ],
@@ -33,8 +33,8 @@ export const quota = defineVerb({
     ...mutationFlags,
   },
   examples: [
-    'tenant quota shop --storage 2TiB',
-    'tenant quota shop --machines 20 --unbounded cpu --dry-run',
+    'tenant update shop --storage 2TiB',
+    'tenant update shop --vms 20 --unbounded cpu --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
@@ -71,6 +71,7 @@ const FIELDS: Readonly<Record<string, keyof TenantResources>> = {
   storage: 'storageBytes',
   snapshots: 'snapshotBytes',
   backups: 'backupBytes',
+  vms: 'virtualMachines',
   machines: 'virtualMachines',
   networks: 'networks',
   'outside-addresses': 'outsideAddresses',

@@ -1,14 +1,14 @@
-/** `keelson tenant usage`: report daily resource usage per tenant, for billing. */
+/** `keelson usage show`: report daily resource usage per tenant, for billing. */
 import { TenantServiceService, type TenantUsage } from '@keelson/shared/api'
 import { listPages } from '../../client/index.ts'
 import { type Column, csv, renderTable, size } from '../../output/index.ts'
-import { defineVerb, optionalArgument, text, toggle } from '../../verb/index.ts'
+import { defineVerb, optionalArgument, renamed, text, toggle } from '../../verb/index.ts'
 
 const hours = (value: number) => (value === 0 ? '' : value.toFixed(2))
 
-/** `tenant usage`. */
+/** `usage show`. */
 export const usage = defineVerb({
-  name: 'usage',
+  name: 'show',
   summary: 'report daily resource usage per tenant, for billing',
   description:
     'Reports resource-hours and traffic for each tenant, excluding its descendants. The current ' +
@@ -20,13 +20,16 @@ export const usage = defineVerb({
     ),
   },
   flags: {
-    from: text('day', 'first day, such as 2026-12-01 (default: the oldest on record)'),
-    to: text('day', 'last day (default: today)'),
+    from: renamed(
+      'first-day',
+      text('day', 'first day, such as 2026-12-01 (default: the oldest on record)'),
+    ),
+    to: renamed('last-day', text('day', 'last day (default: today)')),
     csv: toggle('print CSV'),
   },
   examples: [
-    'tenant usage shop --from 2026-12-01 --to 2026-12-31',
-    'tenant usage --csv > december.csv',
+    'usage show shop --first-day 2026-12-01 --last-day 2026-12-31',
+    'usage show --csv > december.csv',
   ],
   async run({ args: { name = '' }, flags, session }) {
     const client = await session.client()

@@ -82,9 +82,9 @@ export const reinstall: Verb = defineVerb({
   },
 })
 
-/** `vm rescue`. */
+/** `vm rescue enable`. */
 export const rescue: Verb = defineVerb({
-  name: 'rescue',
+  name: 'enable',
   summary: 'restart a VM from a temporary rescue disk, with its own disks attached',
   description:
     "The rescue system has the VM's addresses and SSH keys, but not its user data. Use another " +
@@ -92,8 +92,8 @@ export const rescue: Verb = defineVerb({
   args: NAME,
   flags: imageFlags,
   examples: [
-    'vm rescue web --image ubuntu-24-04',
-    'vm rescue web --image ubuntu-24-04 --ssh-key id_ed25519.pub --force',
+    'vm rescue enable web --image ubuntu-24-04',
+    'vm rescue enable web --image ubuntu-24-04 --ssh-key id_ed25519.pub --force',
   ],
   async run({ args: { name }, flags, session }) {
     const request = await imageRequest(session, name, flags)
@@ -109,14 +109,14 @@ export const rescue: Verb = defineVerb({
   },
 })
 
-/** `vm unrescue`. */
+/** `vm rescue disable`. */
 export const unrescue: Verb = defineVerb({
-  name: 'unrescue',
+  name: 'disable',
   summary: 'leave rescue mode and delete the rescue disk',
   description: 'The VM restarts from its own disks, unless it was stopped before the rescue.',
   args: NAME,
   flags: restartFlags,
-  examples: ['vm unrescue web', 'vm unrescue web --force'],
+  examples: ['vm rescue disable web', 'vm rescue disable web --force'],
   async run({ args: { name }, flags, session }) {
     const { dryRun, wait } = flags
     const request = { name, dryRun, graceSeconds: await graceSecondsOf(session, flags) }

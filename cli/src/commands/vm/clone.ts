@@ -9,6 +9,7 @@ import {
   labels,
   mutationFlags,
   optionalArgument,
+  renamed,
   required,
   text,
   texts,
@@ -31,7 +32,7 @@ export const clone: Verb = defineVerb({
     "source's security groups, and joins a load balancer only if --label selects it.",
   args: { name: optionalArgument('name of the VM; optional with --snapshot', 'vm') },
   flags: {
-    to: required(text('name', 'name of the new VM')),
+    to: renamed('name', required(text('name', 'name of the new VM'))),
     snapshot: text('name', 'clone this VM snapshot (default: the current disks)', {
       complete: 'vm-snapshot',
     }),
@@ -45,9 +46,9 @@ export const clone: Verb = defineVerb({
     ...waitFlags,
   },
   examples: [
-    'vm clone web --to web-2 --start',
-    'vm clone --snapshot before-upgrade --to web-old',
-    'vm clone template --to db --node n2 --class replicated',
+    'vm clone web --name web-2 --start',
+    'vm clone --snapshot before-upgrade --name web-old',
+    'vm clone template --name db --node n2 --class replicated',
   ],
   async run({ args, flags, session }) {
     if (!args.name && !flags.snapshot)

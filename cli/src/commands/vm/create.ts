@@ -9,6 +9,7 @@ import {
   CreateVirtualMachineResponse,
   Firmware,
   RunPolicy,
+  type VirtualMachine,
   VirtualMachineServiceService,
   VirtualMachineSpec,
 } from '@keelson/shared/api'
@@ -23,6 +24,7 @@ import {
   labels,
   mutationFlags,
   negatable,
+  optionalWait,
   type Session,
   text,
   texts,
@@ -32,7 +34,7 @@ import {
 import { cloudInitFlags, cloudInitOf } from '../cloud-init/index.ts'
 import { importIfMissing } from '../image/catalog.ts'
 import { disksWithImage, hasImage, imageDiskFlags } from '../image/from-image.ts'
-import { placementView } from '../volume/index.ts'
+import { placementView, volumeReady } from '../volume/index.ts'
 import {
   type ComputeValues,
   computeFlags,
@@ -52,8 +54,10 @@ import {
   ruleFlags,
   rulesOf,
 } from '../workload-flags/index.ts'
+import { descriptionFlags, warnIfNotStored, withDescription } from './description.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
+import { waitForRunning } from './wait.ts'
 
 const FIRMWARE = {
   bios: Firmware.FIRMWARE_UNSPECIFIED,
@@ -100,6 +104,7 @@ export const create = defineVerb({
     ...ruleFlags,
     halted: toggle('create the VM without starting it'),
     tenant: text('name', 'owning tenant (default: none, owned by the administrator)'),
+    ...descriptionFlags,
     label: labels('labels to set; may be repeated'),
     file: text('file', 'YAML or JSON file with the VM spec', { complete: 'file' }),
     count: wholeNumber(
@@ -108,6 +113,9 @@ export const create = defineVerb({
       [1, 256],
     ),
     ...mutationFlags,
+    wait: optionalWait(
+      'wait until the guest is running, or with --halted until its disks are ready',
+    ),
   },
   examples: [
     'vm create web --image debian-13',
@@ -123,7 +131,7 @@ export const create = defineVerb({
     'vm create web --file web.yaml --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
-    const spec = await specOf(session, flags)
+    const spec = withDescription(await specOf(session, flags), flags)
     for (const { source } of spec.disks) {
       const image = source?.$case === 'newVolume' && source.value.spec?.image
       const owner = flags.tenant ?? scopeOf(name)
@@ -141,18 +149,22 @@ export const create = defineVerb({
       noDefaultNetwork: !flags.defaultNetwork || undefined,
       noSavedKeys: !flags.savedKeys || undefined,
     })
+    const waits = flags.wait && !flags.dryRun
     if (flags.count !== undefined) {
       const names = Array.from({ length: flags.count }, (_, index) => `${name}-${index + 1}`)
       checkNames(names.at(-1) ?? name, spec)
-      return createMany(session, names.map(request))
+      return createMany(session, names.map(request), waits)
     }
     const client = await session.client()
     const { createVirtualMachine } = VirtualMachineServiceService
     const response = await client.call(createVirtualMachine, request(name))
-    const json = CreateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
     if (response.migrationWarning) session.progress.note(`Warning: ${response.migrationWarning}`)
     if (response.loginWarning) session.progress.warn(response.loginWarning)
+    warnIfNotStored(session, flags, response.virtualMachine?.spec)
+
+    if (waits) response.virtualMachine &&= await waitForCreated(session, response.virtualMachine)
+    const json = CreateVirtualMachineResponse.toJSON(response)
     if (flags.dryRun)
       return session.print(
         placementView(`vm/${name}`, { json, report, created: response.virtualMachine }),
@@ -162,6 +174,15 @@ export const create = defineVerb({
     if (hint && !response.loginWarning) session.progress.note(hint)
   },
 })
+
+async function waitForCreated(session: Session, vm: VirtualMachine): Promise<VirtualMachine> {
+  const policy = vm.spec?.runPolicy
+  const staysOff = policy === RunPolicy.RUN_POLICY_HALTED || policy === RunPolicy.RUN_POLICY_MANUAL
+  if (!staysOff) return waitForRunning(session, vm)
+
+  for (const { volume } of vm.status?.disks ?? []) await volumeReady(session, volume)
+  return vm
+}
 
 function loginHint(name: string, spec: VirtualMachineSpec | undefined): string | undefined {
   if (!spec?.cloudInit?.loginUser) return undefined
@@ -256,11 +277,20 @@ function checkNames(last: string, { disks }: VirtualMachineSpec): void {
 async function createMany(
   session: Session,
   requests: CreateVirtualMachineRequest[],
+  waits: boolean,
 ): Promise<void> {
   const client = await session.client()
   const { batchCreateVirtualMachines } = VirtualMachineServiceService
   const response = await client.call(batchCreateVirtualMachines, { requests })
   const { results } = response
+
+  // A refusal is reported at once, so that a timeout cannot hide it.
+  if (waits && results.every(({ code }) => code === 0)) {
+    for (const result of results) {
+      result.virtualMachine &&= await waitForCreated(session, result.virtualMachine)
+    }
+  }
+
   const made = results.flatMap(({ virtualMachine }) => virtualMachine ?? [])
   const json = listJson('results', BatchCreateVirtualMachinesResponse.toJSON(response))
   await session.print(listView(vmKind, made, json))

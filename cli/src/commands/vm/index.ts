@@ -5,10 +5,11 @@ import {
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
-import { defineNoun, metricsVerb, protectionVerbs } from '../../noun/index.ts'
+import { defineNoun, metricsVerbs, protectionVerbs } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
 import type { Values } from '../../resource/index.ts'
-import { text, toggle } from '../../verb/index.ts'
+import { defineGroup, text, toggle } from '../../verb/index.ts'
+import { explainVm } from '../placement/explain.ts'
 import { snapshotGroup } from '../vm-snapshot/index.ts'
 import { reinstall, rescue, unrescue } from './boot-disk.ts'
 import { clone } from './clone.ts'
@@ -28,7 +29,7 @@ import { ssh } from './ssh.ts'
 import { top } from './top.ts'
 import { update } from './update.ts'
 import { vnc } from './vnc.ts'
-import { waitForVm } from './wait.ts'
+import { VM_STATES, waitForVm } from './wait.ts'
 
 export { vmKind } from './kind.ts'
 
@@ -63,8 +64,10 @@ export const vm = defineNoun(
       view: withVolumes,
     },
     wait: waitForVm,
+    states: VM_STATES,
     manifest: {
       spec: 'completed',
+      removals: { displayName: '', description: '' },
       makes: volumesMade,
       create: createFromManifest,
       exported: exportedSpec,
@@ -84,17 +87,19 @@ export const vm = defineNoun(
     rollback,
     clone,
     reinstall,
-    rescue,
-    unrescue,
-    resetPassword,
-    ...protectionVerbs('VM', 'web', VirtualMachineServiceService.protectVirtualMachine),
+    defineGroup('rescue', 'boot a VM from a rescue disk, or from its own again', [
+      rescue,
+      unrescue,
+    ]),
+    defineGroup('password', 'set a password in a running VM', [resetPassword]),
+    protectionVerbs('VM', 'web', VirtualMachineServiceService.protectVirtualMachine),
     ssh,
     console,
     vnc,
     screen,
-    top,
-    inventory,
-    metricsVerb({ kind: vmKind, example: 'web' }),
+    explainVm,
+    defineGroup('inventory', 'export VMs for Ansible', [inventory]),
+    metricsVerbs({ kind: vmKind, example: 'web' }, top),
   ],
 )
 

@@ -1,5 +1,5 @@
 /**
- * `keelson vm inventory`: print VMs as an Ansible inventory. It has only names, labels and
+ * `keelson vm inventory export`: print VMs as an Ansible inventory. It has only names, labels and
  * allocated addresses. Their syntax excludes templates, which Ansible would evaluate.
  */
 
@@ -17,9 +17,9 @@ interface Host {
   readonly variables: object
 }
 
-/** `vm inventory`. */
+/** `vm inventory export`. */
 export const inventory: Verb = defineVerb({
-  name: 'inventory',
+  name: 'export',
   summary: 'print VMs as an Ansible inventory',
   description:
     'Prints the JSON of an inventory script, with groups by tenant, label, node and phase. ' +
@@ -30,7 +30,7 @@ export const inventory: Verb = defineVerb({
     selector: text('selector', 'only VMs with matching labels', { short: 'l' }),
     tenant: text('name', 'only VMs that this tenant owns', { complete: 'tenant' }),
   },
-  examples: ['vm inventory', 'vm inventory --tenant shop -l app=web'],
+  examples: ['vm inventory export', 'vm inventory export --tenant shop -l app=web'],
   async run({ flags: { selector = '', tenant = '' }, session }) {
     const [vms, routers, reserved] = await Promise.all([
       listAll<VirtualMachine>(session, 'VirtualMachine', { labelSelector: selector, tenant }),

@@ -86,6 +86,7 @@ export const vmKind: Kind<VirtualMachine> = {
     const phase = vmPhase(vm)
     to.fields([
       ...identityFields(meta),
+      ['Display name', spec?.displayName ?? ''],
       ['Phase', phase, toneOf(phase)],
       ['Runs', runPolicy(vm)],
       ...holdFields(vm),
@@ -104,6 +105,10 @@ export const vmKind: Kind<VirtualMachine> = {
       ...(spec?.deletionProtection ? [['Protection', 'deletion is refused'] as const] : []),
       ...lifeFields(meta, nowMs),
     ])
+    to.section('Description:', (inner) => {
+      for (const line of spec?.description?.split(/\r?\n/) ?? [])
+        inner.line(line.replaceAll('\t', '  '))
+    })
     to.section('Rules:', (inner) => inner.fields(ruleFields(spec?.rules)))
     to.section('Reserved on its node:', (inner) => inner.fields(reservedFields(status?.reserved)))
     describeConditions(to, status?.conditions ?? [], nowMs)

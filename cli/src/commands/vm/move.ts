@@ -1,4 +1,4 @@
-/** `keelson vm move`: migrate a VM to another node (live migration if it is running). */
+/** `keelson vm migrate`: migrate a VM to another node (live migration if it is running). */
 import { MoveVirtualMachineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { duration } from '../../output/index.ts'
 import { requireResponseField, rowView } from '../../resource/index.ts'
@@ -15,10 +15,9 @@ import { waitForOperation } from '../operation/index.ts'
 import { placementView } from '../volume/index.ts'
 import { vmKind } from './kind.ts'
 
-/** `vm move`. */
+/** `vm migrate`. */
 export const move = defineVerb({
-  name: 'move',
-  aliases: ['migrate'],
+  name: 'migrate',
   summary: 'migrate a VM to another node (live migration if it is running)',
   description:
     'A live migration can be cancelled until it completes. Fails if the VM is pinned or its ' +
@@ -29,17 +28,17 @@ export const move = defineVerb({
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     allowRestart: toggle('allow a shutdown and restart if live migration is not possible'),
     withLocalDisks: toggle('copy its single-replica disks to the target first (needs DRBD 9)'),
-    diskBandwidth: sizeBytes('limit of those copies in bytes per second, such as 100MiB'),
+    diskBandwidth: sizeBytes('limit of those copies in bytes per second, such as 100MiB', 'rate'),
     leaveSnapshots: toggle('accept that the scheduled snapshots of those disks are deleted'),
     ...mutationFlags,
     ...waitFlags,
   },
   examples: [
-    'vm move web',
-    'vm move web --to n4 --dry-run',
-    'vm move web --to n4 --allow-restart',
-    'vm move web --with-local-disks',
-    'vm move web --no-wait',
+    'vm migrate web',
+    'vm migrate web --to n4 --dry-run',
+    'vm migrate web --to n4 --allow-restart',
+    'vm migrate web --with-local-disks',
+    'vm migrate web --no-wait',
   ],
   async run({ args: { name }, flags, session }) {
     const { allowRestart, dryRun, to = '' } = flags

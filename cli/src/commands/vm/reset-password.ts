@@ -1,4 +1,4 @@
-/** `keelson vm reset-password`: set the password of an account in a running VM. */
+/** `keelson vm password set`: set the password of an account in a running VM. */
 import { randomInt } from 'node:crypto'
 import { resolve } from 'node:path'
 import { VirtualMachineServiceService } from '@keelson/shared/api'
@@ -11,9 +11,9 @@ import { argument, defineVerb, mutationFlags, text, type Verb } from '../../verb
 const GROUPS = ['ABCDEFGHJKLMNPQRSTUVWX', 'abcdefghijkmnpqrstuvwx', '23456789']
 const GROUP_LENGTH = 7
 
-/** `vm reset-password`. */
+/** `vm password set`. */
 export const resetPassword: Verb = defineVerb({
-  name: 'reset-password',
+  name: 'set',
   summary: 'set the password of an account in a running VM',
   description:
     'The VM must run qemu-guest-agent. Without --password-file, a random password is set and ' +
@@ -25,8 +25,8 @@ export const resetPassword: Verb = defineVerb({
     ...mutationFlags,
   },
   examples: [
-    'vm reset-password web --user root',
-    'vm reset-password win --user Administrator --password-file password.txt',
+    'vm password set web --user root',
+    'vm password set win --user Administrator --password-file password.txt',
   ],
   async run({ args: { name }, flags: { dryRun, passwordFile, user }, session }) {
     if (!user) throw usageError('--user is required')

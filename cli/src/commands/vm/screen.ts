@@ -1,4 +1,4 @@
-/** `keelson vm screen`: take a screenshot of a VM's display. */
+/** `keelson vm screenshot`: take a screenshot of a VM's display. */
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { ConsoleServiceService } from '@keelson/shared/api'
@@ -6,19 +6,27 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { localName } from '@keelson/shared/model'
 import { exactSize } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, text } from '../../verb/index.ts'
+import { argument, defineVerb, renamed, text } from '../../verb/index.ts'
 
-/** `vm screen`. */
+/** `vm screenshot`. */
 export const screen = defineVerb({
-  name: 'screen',
-  aliases: ['screenshot'],
+  name: 'screenshot',
   summary: "take a screenshot of a VM's display",
   description:
     'Useful for diagnosing boot failures. On a terminal, saves a PNG named after the VM and ' +
     'the time in the current directory. Otherwise writes the PNG to standard output.',
   args: { name: argument('name of the VM', 'vm') },
-  flags: { file: text('file', 'file to write the PNG to; an existing file is overwritten') },
-  examples: ['vm screen web', 'vm screen web --file web.png', 'vm screen web | display'],
+  flags: {
+    file: renamed(
+      'output-file',
+      text('file', 'file to write the PNG to; an existing file is overwritten'),
+    ),
+  },
+  examples: [
+    'vm screenshot web',
+    'vm screenshot web --output-file web.png',
+    'vm screenshot web | display',
+  ],
   async run({ args: { name }, flags: { file }, session }) {
     const { clock, directory, stdout } = session.terminal
     const client = await session.client()

@@ -7,6 +7,7 @@ import {
   argument,
   defineVerb,
   optionalArguments,
+  renamed,
   type Session,
   text,
   toggle,
@@ -27,7 +28,10 @@ export const ssh = defineVerb({
     command: optionalArguments('ssh options and a remote command, after --'),
   },
   flags: {
-    identity: text('file', 'private key to log in with', { short: 'i', complete: 'file' }),
+    identity: renamed(
+      'identity-file',
+      text('file', 'private key to log in with', { complete: 'file' }),
+    ),
     stdio: toggle("connect stdin and stdout to the VM's port 22, for use as a ProxyCommand"),
     tenant: tenantFlag,
   },

@@ -1,4 +1,4 @@
-/** `keelson vm top`: show current resource usage of VMs, busiest first. */
+/** `keelson vm metrics list`: show current resource usage of VMs, busiest first. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { sleep } from '@keelson/shared/runtime'
 import { listAll } from '../../noun/index.ts'
@@ -40,9 +40,9 @@ const ORDERS = {
 } as const satisfies Readonly<Record<string, (use: CurrentVmUsage) => number>>
 type Order = keyof typeof ORDERS
 
-/** `vm top`. */
+/** `vm metrics list`. */
 export const top = defineVerb({
-  name: 'top',
+  name: 'list',
   summary: 'show current resource usage of VMs, busiest first',
   description:
     'CPU is the number of busy vCPUs. Memory is the usage that the guest reports, excluding ' +
@@ -56,7 +56,12 @@ export const top = defineVerb({
     limit: listingFlags.limit,
     watch: toggle('refresh every 15 seconds', { short: 'w' }),
   },
-  examples: ['vm top', 'vm top --by disk --limit 10', 'vm top --watch', 'vm top -o json'],
+  examples: [
+    'vm metrics list',
+    'vm metrics list --by disk --limit 10',
+    'vm metrics list --watch',
+    'vm metrics list -o json',
+  ],
   async run({ flags: { by = 'cpu', limit, node, selector, tenant, watch }, session }) {
     const look = async () => {
       const filter = { labelSelector: selector, node, tenant }
@@ -128,6 +133,5 @@ const columns: readonly Column<Row>[] = [
 const viewOf = (machines: readonly Row[]): View => ({
   json: { machines },
   names: machines.map(({ name }) => `vm/${name}`),
-  human: ({ headers, paint }) =>
-    machines.length === 0 ? '' : renderTable(columns, machines, { headers, paint, wide: false }),
+  human: (style) => renderTable(columns, machines, style),
 })

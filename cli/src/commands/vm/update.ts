@@ -16,9 +16,9 @@ import {
   choice,
   defineVerb,
   labels,
+  memoryBytes,
   mutationFlags,
   type Session,
-  sizeBytes,
   text,
   texts,
   wholeNumber,
@@ -32,6 +32,7 @@ import {
   type NewInterfaceRequest,
   network,
 } from '../workload-flags/index.ts'
+import { descriptionFlags, warnIfNotStored, withDescription } from './description.ts'
 import { hardwareFlags, withHardwareChanges } from './hardware-flags.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
@@ -48,6 +49,7 @@ const RUN_POLICIES = {
 /** `vm update`. */
 export const update = defineVerb({
   name: 'update',
+  aliases: ['resize'],
   summary: "change a VM's CPUs, memory, disks, networks, labels, rules or run policy",
   description:
     'The VM stays on its node, so added resources must fit there. Disks, interfaces and added ' +
@@ -58,12 +60,13 @@ export const update = defineVerb({
   args: { name: argument('name of the VM', 'vm') },
   flags: {
     cpu: wholeNumber('count', 'number of vCPUs', [1, 1024]),
-    memory: sizeBytes('guest memory, such as 16GiB'),
+    memory: memoryBytes('guest memory, such as 16GiB'),
     volume: diskFlags.volume,
     detach: texts('name', 'disks to detach, by name; their volumes are kept'),
     network,
     unplug: texts('name', 'interfaces to remove, by name, such as eth1'),
     ...hardwareFlags,
+    ...descriptionFlags,
     runPolicy: choice(
       ['always', 'halted', 'manual', 'rerun-on-failure', 'once'],
       'run policy of the VM',
@@ -83,6 +86,7 @@ export const update = defineVerb({
     'vm update web --interface eth0,limit=500Mbit/s',
     'vm update legacy --disk-bus root=virtio --interface eth0,model=virtio',
     'vm update web --label tier=gold --remove-label spare',
+    'vm update web --display-name "Web shop" --description "Ask Ada before a restart"',
     'vm update web --run-policy manual',
     'vm update web --file web.yaml --dry-run',
   ],
@@ -90,7 +94,7 @@ export const update = defineVerb({
     const client = await session.client()
     const { getVirtualMachine, updateVirtualMachine } = VirtualMachineServiceService
     const runPolicy = flags.runPolicy && RUN_POLICIES[flags.runPolicy]
-    const { cpu, cpuModel, file, guestOs, memory } = flags
+    const { cpu, cpuModel, description, displayName, file, guestOs, memory } = flags
     const lists = [
       flags.detach,
       flags.diskBus,
@@ -100,8 +104,9 @@ export const update = defineVerb({
       flags.volume,
     ]
     const changesSpec =
-      [cpu, cpuModel, file, guestOs, memory].some((flag) => flag !== undefined) ||
-      lists.flat().length > 0
+      [cpu, cpuModel, description, displayName, file, guestOs, memory].some(
+        (flag) => flag !== undefined,
+      ) || lists.flat().length > 0
     const request = UpdateVirtualMachineRequest.fromPartial({
       name,
       dryRun: flags.dryRun,
@@ -121,7 +126,7 @@ export const update = defineVerb({
       const { directory } = session.terminal
       const read = file === undefined ? undefined : await readSpec(directory, file)
       const base = read?.spec ?? requireResponseField(vm.spec, 'spec')
-      request.spec = withHardwareChanges(changed(base, flags), flags)
+      request.spec = withDescription(withHardwareChanges(changed(base, flags), flags), flags)
       // A whole spec has its own run policy.
       if (runPolicy !== undefined) request.spec.runPolicy = runPolicy
       request.runPolicy = undefined
@@ -130,6 +135,7 @@ export const update = defineVerb({
       return updateIfSameSpec(vm, get, send)
     }
     const response = await (changesSpec ? sendSpec() : send(0n))
+    warnIfNotStored(session, flags, response.virtualMachine?.spec)
     if (!flags.dryRun) return tellChange(session, response, changesSpec)
     const json = UpdateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport

@@ -1,4 +1,4 @@
-/** Waits for a VM to start, restart, apply a change or be deleted. */
+/** Waits for a VM to start, stop, restart, apply a change or be deleted. */
 import {
   type VirtualMachine,
   VirtualMachinePhase,
@@ -11,19 +11,34 @@ import { holdOf, vmKind, vmPhase } from './kind.ts'
 
 const { VIRTUAL_MACHINE_PHASE_RUNNING, VIRTUAL_MACHINE_PHASE_STOPPED } = VirtualMachinePhase
 
+/** Why a VM that is meant to run cannot: a hold, no placement, or a failure. */
+export function obstacleOf(vm: VirtualMachine): string | undefined {
+  const hold = holdOf(vm)
+  if (hold) return hold.message
+
+  const phase = vmPhase(vm)
+  if (phase === 'Pending') return conditionMessage(vm, 'Placed')
+  return phase === 'Failed' || phase === 'Unknown' ? conditionMessage(vm, 'Ready') : undefined
+}
+
+/** The message of a condition; undefined if it has none. */
+export function conditionMessage({ status }: VirtualMachine, type: string): string | undefined {
+  return status?.conditions.find((one) => one.type === type)?.message || undefined
+}
+
 /** Waits for a condition on a VM, and shows the engine's progress meanwhile. */
-function waitUntil(isReady: (vm: VirtualMachine) => boolean) {
+function waitUntil(isReady: (vm: VirtualMachine) => boolean, state?: string) {
   return waiterFor({
     resource: 'VirtualMachine',
     kind: vmKind,
     isReady,
+    state,
     standing(vm) {
       const { message = '', name = '' } = vm.status?.engine ?? {}
+      const detail = state === 'running' && conditionMessage(vm, 'Ready')
       return {
-        summary: vmPhase(vm),
-        troubles: [holdOf(vm)?.message ?? '', message && `${name} says: ${message}`].filter(
-          Boolean,
-        ),
+        summary: detail ? `${vmPhase(vm)}: ${detail}` : vmPhase(vm),
+        troubles: [obstacleOf(vm) ?? '', message && `${name} says: ${message}`].filter(Boolean),
       }
     },
   })
@@ -42,6 +57,40 @@ const CHANGE_MS = 10_000
 
 /** The copy of an image may come first. */
 const START_MS = 600_000
+
+/** Whether the guest is running. */
+export function isRunning(vm: VirtualMachine): boolean {
+  return ['Running', 'Migrating'].includes(vmPhase(vm))
+}
+
+/** Waits until the guest is running. Throws like `waitFor`. */
+export function waitForRunning(session: Session, vm: VirtualMachine): Promise<VirtualMachine> {
+  const timeoutMs = session.givenTimeoutMs ?? START_MS
+  return waitUntil(isRunning, 'running')({ ...session, timeoutMs }, vm, 'ready')
+}
+
+/** Waits until the guest is off. Throws like `waitFor`. */
+export function waitForStopped(
+  session: Session,
+  vm: VirtualMachine,
+  graceMs = 0,
+): Promise<VirtualMachine> {
+  const isStopped = (now: VirtualMachine): boolean => vmPhase(now) === 'Stopped'
+  const timeoutMs = session.givenTimeoutMs ?? RESTART_MS + graceMs
+  return waitUntil(isStopped, 'stopped')({ ...session, timeoutMs }, vm, 'ready')
+}
+
+function waitForDeleted(session: Session, vm: VirtualMachine): Promise<VirtualMachine> {
+  const timeoutMs = session.givenTimeoutMs ?? RESTART_MS
+  return waitForEngine({ ...session, timeoutMs }, vm, 'gone')
+}
+
+/** The states of `vm wait --for`. */
+export const VM_STATES = {
+  running: waitForRunning,
+  stopped: waitForStopped,
+  deleted: waitForDeleted,
+} as const
 
 /** Waits while a node starts a VM; lookup errors are left to the next call. */
 export async function waitForStart(session: Session, name: string): Promise<void> {

@@ -18,9 +18,9 @@ export const clone = defineVerb({
     ...waitFlags,
   },
   examples: [
-    'volume clone data --to data-test',
-    'volume clone data --to larger --size 20GiB',
-    'volume clone log --to log-2 --replicas 2',
+    'volume clone data --name data-test',
+    'volume clone data --name larger --size 20GiB',
+    'volume clone log --name log-2 --replicas 2',
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()

@@ -56,7 +56,7 @@ export const create = defineVerb({
     'volume create db --size 100GiB --class replicated --label app=db',
     'volume create data --image debian-13 --size 40GiB',
     'volume create db --size 100GiB --replicas 3 --dry-run',
-    'volume create db --size 100GiB --replicas 2 --spread-by rack --apart-from volume=db-old',
+    'volume create db --size 100GiB --replicas 2 --spread-by rack --anti-affinity volume=db-old',
   ],
   async run({ args: { name }, flags, session }) {
     const { image } = flags

@@ -8,7 +8,15 @@ import { localName } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { exactSize, size } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, type Session, streamEnd, text, toggle } from '../../verb/index.ts'
+import {
+  argument,
+  defineVerb,
+  renamed,
+  type Session,
+  streamEnd,
+  text,
+  toggle,
+} from '../../verb/index.ts'
 
 interface Written {
   readonly sizeBytes: number
@@ -24,10 +32,16 @@ export const exportVolume = defineVerb({
     'The file appears only when it is complete.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    to: text('file', 'file to write (default: NAME.qcow2)', { complete: 'file' }),
+    to: renamed(
+      'output-file',
+      text('file', 'file to write (default: NAME.qcow2)', { complete: 'file' }),
+    ),
     force: toggle('overwrite an existing file'),
   },
-  examples: ['volume export data', 'volume export web-root --to web.qcow2 --force -o json'],
+  examples: [
+    'volume export data',
+    'volume export web-root --output-file web.qcow2 --force -o json',
+  ],
   async run({ args: { name }, flags, session }) {
     const target = flags.to ?? `${localName(name)}.qcow2`
     const path = resolve(session.terminal.directory, target)

@@ -1,18 +1,18 @@
 /** `keelson volume`: create, inspect, attach, resize, clone, move, repair and delete volumes. */
 
 import { VolumeServiceService } from '@keelson/shared/api'
-import { defineNoun, metricsVerb, protectionVerbs } from '../../noun/index.ts'
+import { defineNoun, metricsVerbs, protectionVerbs } from '../../noun/index.ts'
+import { explainVolume } from '../placement/explain.ts'
 import { attach, detach } from './attach.ts'
 import { clone } from './clone.ts'
 import { create } from './create.ts'
 import { volumeDefinition } from './definition.ts'
 import { exportVolume } from './export.ts'
 import { migrate } from './migrate.ts'
-import { move } from './move.ts'
 import { replica } from './replica/index.ts'
 import { resize } from './resize.ts'
 import { resolve } from './resolve.ts'
-import { resync } from './resync.ts'
+import { resync, sync } from './resync.ts'
 import { verify } from './verify.ts'
 import { watch } from './watch.ts'
 
@@ -27,17 +27,18 @@ export { waitForVolume } from './wait.ts'
 export const volume = defineNoun('manage block volumes and their replicas', volumeDefinition, [
   create,
   watch,
-  metricsVerb(volumeDefinition),
+  metricsVerbs(volumeDefinition),
   attach,
   detach,
   resize,
   clone,
   exportVolume,
-  move,
   migrate,
   replica,
+  sync,
   resync,
+  explainVolume,
   verify,
   resolve,
-  ...protectionVerbs('volume', 'data', VolumeServiceService.protectVolume),
+  protectionVerbs('volume', 'data', VolumeServiceService.protectVolume),
 ])

@@ -20,7 +20,7 @@ import { volumeKind } from './kind.ts'
 /** The flags that `pool migrate` has too. */
 export const migrationFlags = {
   class: text('name', 'new storage class, with its pool and replica count', { complete: 'class' }),
-  bandwidth: sizeBytes('limit of the copy in bytes per second, such as 100MiB'),
+  bandwidth: sizeBytes('limit of the copy in bytes per second, such as 100MiB', 'rate'),
   leaveSnapshots: toggle(
     'accept that snapshots stay in the old pool, and scheduled ones are deleted',
   ),

@@ -85,7 +85,7 @@ describe('volume move', () => {
 
   it('needs the host to leave', async () => {
     const { code, stderr } = await cluster.run('volume move data')
-    expect([code, stderr.includes('--from')]).toEqual([2, true])
+    expect([code, stderr.includes('--node')]).toEqual([2, true])
   })
 })
 

@@ -1,14 +1,22 @@
-/** `keelson volume move`: move a replica and its snapshots to another node. */
+/** `keelson volume replica migrate`: move a replica and its snapshots to another node. */
 import { MoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
 import { requireResponseField, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutationFlags, required, text, waitFlags } from '../../verb/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutationFlags,
+  renamed,
+  required,
+  text,
+  waitFlags,
+} from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { volumeKind } from './kind.ts'
 import { placementView } from './placement.ts'
 
-/** `volume move`. */
+/** `volume replica migrate`. */
 export const move = defineVerb({
-  name: 'move',
+  name: 'migrate',
   summary: 'move a replica and its snapshots to another node',
   description:
     'The new replica is synchronized before the old one is removed; until then the operation ' +
@@ -17,13 +25,19 @@ export const move = defineVerb({
     'ends after the detach). An unreplicated volume moves offline and must be unused.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    from: required(text('node', 'source node of the replica', { complete: 'node' })),
+    from: renamed(
+      'node',
+      required(text('name', 'source node of the replica', { complete: 'node' })),
+    ),
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     pool: text('name', 'target pool (default: any eligible pool)', { complete: 'pool' }),
     ...mutationFlags,
     ...waitFlags,
   },
-  examples: ['volume move data --from n1', 'volume move data --from n1 --to n4 --dry-run'],
+  examples: [
+    'volume replica migrate data --node n1',
+    'volume replica migrate data --node n1 --to n4 --dry-run',
+  ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
     const response = await client.call(VolumeServiceService.moveReplica, {

@@ -1,4 +1,4 @@
-/** `keelson volume resize`: grow a volume while it is in use. */
+/** `keelson volume update`: grow a volume while it is in use. */
 import { ResizeVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
 import { size } from '../../output/index.ts'
 import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
@@ -13,9 +13,9 @@ import {
 import { volumeKind } from './kind.ts'
 import { waitForVolume } from './wait.ts'
 
-/** `volume resize`. */
+/** `volume update`. */
 export const resize = defineVerb({
-  name: 'resize',
+  name: 'update',
   summary: 'grow a volume while it is in use',
   description: 'Volumes cannot shrink. The file system on the volume must be grown separately.',
   args: { name: argument('name of the volume', 'volume') },
@@ -24,7 +24,7 @@ export const resize = defineVerb({
     ...mutationFlags,
     ...waitFlags,
   },
-  examples: ['volume resize data --size 20GiB', 'volume resize data --size 1TiB --dry-run'],
+  examples: ['volume update data --size 20GiB', 'volume update data --size 1TiB --dry-run'],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
     const response = await client.call(VolumeServiceService.resizeVolume, {

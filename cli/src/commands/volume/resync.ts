@@ -1,4 +1,4 @@
-/** `keelson volume resync`: list, pause, resume or prioritize DRBD resyncs. */
+/** `keelson volume sync`: list, suspend, resume or prioritize DRBD resyncs. */
 import {
   ListResyncsResponse,
   ReplicationServiceService,
@@ -19,57 +19,108 @@ import {
 } from '../../output/index.ts'
 import { listJson, outcomeView } from '../../resource/index.ts'
 import {
+  argument,
+  defineGroup,
   defineVerb,
   mutationFlags,
   optionalArgument,
+  required,
   type Session,
   toggle,
+  type Verb,
   wholeNumber,
 } from '../../verb/index.ts'
 
-/** `volume resync`. */
+const NAME = { name: argument('name of the volume', 'volume') }
+const FILTER = { name: optionalArgument('only this volume', 'volume') }
+const priorityFlag = wholeNumber(
+  'number',
+  'resync priority; higher values go first (default: 0)',
+  [-1000, 1000],
+)
+
+const list = defineVerb({
+  name: 'list',
+  summary: 'list running and queued resyncs in order',
+  args: FILTER,
+  examples: ['volume sync list', 'volume sync list data'],
+  run: ({ args, session }) => printQueue(session, args.name),
+})
+
+const update = defineVerb({
+  name: 'update',
+  summary: "change the priority of a volume's resyncs",
+  args: NAME,
+  flags: { priority: required(priorityFlag), ...mutationFlags },
+  examples: ['volume sync update data --priority 5'],
+  run: ({ args, flags, session }) => change(session, args.name, flags),
+})
+
+function pauseVerb(name: 'suspend' | 'resume'): Verb {
+  return defineVerb({
+    name,
+    summary: `${name} a volume's resyncs`,
+    description: 'Use cluster replication set to pause all resyncs or limit their concurrency.',
+    args: NAME,
+    flags: mutationFlags,
+    examples: [`volume sync ${name} data`],
+    run: ({ args, flags: { dryRun }, session }) =>
+      change(session, args.name, { dryRun, paused: name === 'suspend' }),
+  })
+}
+
+/** `volume sync`. */
+export const sync = defineGroup('sync', 'list, suspend or prioritize DRBD resyncs', [
+  list,
+  update,
+  pauseVerb('suspend'),
+  pauseVerb('resume'),
+])
+
+/** `volume resync`, the former spelling of all four. */
 export const resync = defineVerb({
   name: 'resync',
-  summary: 'list, pause, resume or prioritize DRBD resyncs',
-  description:
-    'Without flags, lists running and queued resyncs in order. Use cluster replication set to ' +
-    'pause all resyncs or limit their concurrency.',
-  args: { name: optionalArgument('only this volume', 'volume') },
+  hidden: true,
+  summary: 'list, pause, resume or prioritize DRBD resyncs; see volume sync',
+  args: FILTER,
   flags: {
     pause: toggle("pause the volume's resyncs"),
     resume: toggle("resume the volume's resyncs"),
-    priority: wholeNumber(
-      'number',
-      'resync priority; higher values go first (default: 0)',
-      [-1000, 1000],
-    ),
+    priority: priorityFlag,
     ...mutationFlags,
   },
-  examples: [
-    'volume resync',
-    'volume resync data --priority 5',
-    'volume resync data --pause',
-    'volume resync data --resume',
-  ],
+  examples: ['volume resync', 'volume resync data --pause'],
   async run({ args: { name }, flags, session }) {
     const { dryRun, pause, priority, resume } = flags
     if (pause && resume) throw usageError('--pause and --resume are mutually exclusive')
     if (!pause && !resume && priority === undefined) return printQueue(session, name)
     if (name === undefined) throw usageError('specify the volume to pause, resume or prioritize')
     const paused = pause || resume ? pause : undefined
-    const client = await session.client()
-    const { updateResync } = ReplicationServiceService
-    const response = await client.call(updateResync, { volume: name, paused, priority, dryRun })
-    const changes = [
-      paused !== undefined && (paused ? 'held' : 'not held'),
-      priority !== undefined && `of priority ${priority}`,
-    ]
-    const outcome = `copies ${dryRun ? 'would be' : 'are'} ${changes.filter(Boolean).join(', ')}`
-    await session.print(
-      outcomeView(`volume/${name}`, outcome, UpdateResyncResponse.toJSON(response)),
-    )
+    await change(session, name, { dryRun, paused, priority })
   },
 })
+
+interface ResyncChange {
+  readonly dryRun: boolean
+  readonly paused?: boolean | undefined
+  readonly priority?: number | undefined
+}
+
+async function change(
+  session: Session,
+  name: string,
+  { dryRun, paused, priority }: ResyncChange,
+): Promise<void> {
+  const client = await session.client()
+  const { updateResync } = ReplicationServiceService
+  const response = await client.call(updateResync, { volume: name, paused, priority, dryRun })
+  const changes = [
+    paused !== undefined && (paused ? 'held' : 'not held'),
+    priority !== undefined && `of priority ${priority}`,
+  ]
+  const outcome = `copies ${dryRun ? 'would be' : 'are'} ${changes.filter(Boolean).join(', ')}`
+  await session.print(outcomeView(`volume/${name}`, outcome, UpdateResyncResponse.toJSON(response)))
+}
 
 async function printQueue(session: Session, name: string | undefined): Promise<void> {
   const client = await session.client()

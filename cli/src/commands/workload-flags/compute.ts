@@ -8,7 +8,7 @@ import {
   VolumeLocality,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { choice, repeated, sizeBytes, texts, toggle, wholeNumber } from '../../verb/index.ts'
+import { choice, memoryBytes, repeated, texts, toggle, wholeNumber } from '../../verb/index.ts'
 
 const PAGE_SIZES = { '2MiB': 2n ** 21n, '1GiB': 2n ** 30n } as const
 const NUMA = { single: NumaPolicy.NUMA_POLICY_SINGLE, spread: NumaPolicy.NUMA_POLICY_SPREAD }
@@ -21,7 +21,7 @@ const LOCALITIES = {
 /** What the guest gets. */
 export const computeFlags = {
   cpu: wholeNumber('count', 'number of vCPUs', [1, 1024]),
-  memory: sizeBytes('guest memory, such as 16GiB'),
+  memory: memoryBytes('guest memory, such as 16GiB'),
   dedicated: toggle('pin each vCPU to a dedicated logical CPU (CPU pinning)'),
   hugepages: choice(
     ['2MiB', '1GiB'],

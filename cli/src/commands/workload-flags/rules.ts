@@ -19,7 +19,7 @@ import {
   type Toleration,
 } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { repeated, text, texts, toggle } from '../../verb/index.ts'
+import { renamed, repeated, text, texts, toggle } from '../../verb/index.ts'
 
 const { RULE_RELATION_APART, RULE_RELATION_TOGETHER } = RuleRelation
 
@@ -51,17 +51,21 @@ export const ruleFlags = {
     'join an affinity group whose members share one failure domain',
     (value) => parseGroup(value, RULE_RELATION_TOGETHER),
   ),
-  apartFrom: repeated(
-    'kind=name[:label]',
-    'place in a different failure domain from vm=…, volume=… or tenant=…; may be repeated',
-    (value) => parseAffinity(value, RULE_RELATION_APART),
-    { alias: 'anti-affinity' },
+  apartFrom: renamed(
+    'anti-affinity',
+    repeated(
+      'kind=name[:label]',
+      'place in a different failure domain from vm=…, volume=… or tenant=…; may be repeated',
+      (value) => parseAffinity(value, RULE_RELATION_APART),
+    ),
   ),
-  near: repeated(
-    'kind=name[:label]',
-    'place in the same failure domain as vm=…, volume=… or tenant=…; may be repeated',
-    (value) => parseAffinity(value, RULE_RELATION_TOGETHER),
-    { alias: 'affinity' },
+  near: renamed(
+    'affinity',
+    repeated(
+      'kind=name[:label]',
+      'place in the same failure domain as vm=…, volume=… or tenant=…; may be repeated',
+      (value) => parseAffinity(value, RULE_RELATION_TOGETHER),
+    ),
   ),
   pinned: toggle('exclude from automatic moves, such as rebalancing'),
 } as const

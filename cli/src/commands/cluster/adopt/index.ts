@@ -1,6 +1,6 @@
 /**
- * `keelson cluster adopt`: report which resources of a Cozystack cluster Keelson can take over, and
- * how.
+ * `keelson cluster import`: report which resources of a Cozystack cluster Keelson can take over,
+ * and how.
  */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { usageError } from '../../../errors/index.ts'
 import { createKubectl } from '../../../kubectl/index.ts'
 import { type Column, renderTable, toYaml } from '../../../output/index.ts'
-import { defineVerb, required, text, toggle } from '../../../verb/index.ts'
+import { defineVerb, renamed, required, text, toggle } from '../../../verb/index.ts'
 import { readCozystack } from './kubectl.ts'
 import { type AdoptionVerdict, planAdoption } from './plan.ts'
 
@@ -26,22 +26,25 @@ const COLUMNS: readonly Column<AdoptionVerdict>[] = [
 
 const FILES = { suspend: 'suspend.sh', tenants: 'tenants.yaml', back: 'back.sh' } as const
 
-/** `cluster adopt`. */
+/** `cluster import`. */
 export const adopt = defineVerb({
-  name: 'adopt',
+  name: 'import',
   summary: 'migrate tenants from Cozystack',
   description:
     'Reads the cluster with kubectl, without changing it. Tenants and quotas migrate without a ' +
-    "restart; VMs and apps keep running. --to writes the migration files. Deleting Cozystack's " +
+    "restart; VMs and apps keep running. --output-dir gets the migration files. Deleting Cozystack's " +
     'APIService is the cutover; back.sh reverts the steps before it.',
   flags: {
     kubeconfig: required(text('file', 'kubeconfig of the Cozystack cluster', { complete: 'file' })),
-    to: text('directory', 'directory to write the migration files to', { complete: 'file' }),
+    to: renamed(
+      'output-dir',
+      text('directory', 'directory to write the migration files to', { complete: 'file' }),
+    ),
     dryRun: toggle('only list the objects found and how each would be migrated'),
   },
   examples: [
-    'cluster adopt --kubeconfig cozystack.yaml --dry-run',
-    'cluster adopt --kubeconfig cozystack.yaml --to switch-over',
+    'cluster import --kubeconfig cozystack.yaml --dry-run',
+    'cluster import --kubeconfig cozystack.yaml --output-dir switch-over',
   ],
   async run({ flags: { dryRun, kubeconfig, to }, session }) {
     if (!dryRun && to === undefined) throw usageError('specify --to DIRECTORY or --dry-run')

@@ -2,11 +2,13 @@
 import type { VerbGroup } from '../../../verb/index.ts'
 import { retire, rotate } from './rotate.ts'
 import { status } from './status.ts'
-import { bundle, trust } from './trust.ts'
+import { bundle } from './trust.ts'
+
+export { trust } from './trust.ts'
 
 /** The group. */
 export const ca: VerbGroup = {
   name: 'ca',
   summary: 'inspect and rotate the cluster CA',
-  verbs: [status, rotate, retire, trust, bundle],
+  verbs: [status, rotate, retire, bundle],
 }

@@ -1,5 +1,5 @@
 /**
- * `keelson cluster ca bundle` and `trust`: print the cluster's current CA certificates, or save
+ * `keelson cluster ca export` and `trust`: print the cluster's current CA certificates, or save
  * them in the CLI context.
  */
 import { realpath, rename } from 'node:fs/promises'
@@ -10,11 +10,11 @@ import { readText } from '../../../files/index.ts'
 import { outcomeView } from '../../../resource/index.ts'
 import { defineVerb, mutationFlags, type Session } from '../../../verb/index.ts'
 
-/** `cluster ca bundle`. */
+/** `cluster ca export`. */
 export const bundle = defineVerb({
-  name: 'bundle',
+  name: 'export',
   summary: 'print the CA certificates that clients should trust, in PEM format',
-  examples: ['cluster ca bundle'],
+  examples: ['cluster ca export'],
   async run({ session }) {
     const client = await session.client()
     const response = await client.call(ClusterServiceService.getCaBundle, {})
@@ -26,13 +26,13 @@ export const bundle = defineVerb({
   },
 })
 
-/** `cluster ca trust`. */
+/** `context update`. */
 export const trust = defineVerb({
-  name: 'trust',
+  name: 'update',
   summary: 'save the current CA certificates in your CLI context',
   description: 'Run it during a rotation to add the new CA, and afterward to remove the old one.',
   flags: mutationFlags,
-  examples: ['cluster ca trust'],
+  examples: ['context update'],
   async run({ flags: { dryRun }, session }) {
     const source = await trustBundle(session, dryRun)
     const outcome = `${dryRun ? 'would be updated' : 'updated'} in ${source.path}`

@@ -1,4 +1,4 @@
-/** `keelson cluster coordinator rotate-etcd-ca`. */
+/** `keelson cluster etcd-ca rotate`. */
 
 import { rotateEtcdAuthority, untilStatus } from '../../../servers/index.ts'
 import { defineVerb, type Verb } from '../../../verb/index.ts'
@@ -8,13 +8,13 @@ import { approve, printOutcome, reporter } from './prompts.ts'
 
 /** The verb. */
 export const rotateEtcdCa: Verb = defineVerb({
-  name: 'rotate-etcd-ca',
+  name: 'rotate',
   summary: "replace etcd's CA and certificates over SSH",
   description:
     'Locks removed servers out of etcd. Each member restarts twice, one at a time; with fewer ' +
     'than three members, the API pauses meanwhile. Repeat the command if it is interrupted.',
   flags: loginFlags,
-  examples: ['cluster coordinator rotate-etcd-ca --dry-run', 'cluster coordinator rotate-etcd-ca'],
+  examples: ['cluster etcd-ca rotate --dry-run', 'cluster etcd-ca rotate'],
   async run({ flags, session }) {
     using logins = createLogins(session, flags)
     const plane = await discover(session, logins)

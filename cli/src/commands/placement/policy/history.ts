@@ -1,5 +1,5 @@
 /**
- * `keelson placement policy history`: list the stored versions of a placement policy, newest first.
+ * `keelson placement policy list`: list the stored versions of a placement policy, newest first.
  */
 import { PlacementPolicy, PlacementServiceService } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
@@ -13,12 +13,12 @@ import {
   scopeFlags,
 } from './scope.ts'
 
-/** `placement policy history`. */
+/** `placement policy list`. */
 export const history = defineVerb({
-  name: 'history',
+  name: 'list',
   summary: 'list the stored versions of a placement policy, newest first',
   flags: scopeFlags,
-  examples: ['placement policy history', 'placement policy history --class fast'],
+  examples: ['placement policy list', 'placement policy list --class fast'],
   async run({ flags, session }) {
     const client = await session.client()
     const whose = policyScopeFromFlags(flags)
@@ -39,7 +39,7 @@ export const history = defineVerb({
       names: versions.map(
         ({ version }) => `policy/${describePolicyScope(whose).replace(' ', '/')}/${version}`,
       ),
-      human: ({ headers, paint, wide }) =>
+      human: (style) =>
         renderTable(
           [
             { title: 'VERSION', cell: ({ version }) => String(version), right: true },
@@ -56,7 +56,7 @@ export const history = defineVerb({
             },
           ],
           versions,
-          { wide, headers, paint },
+          style,
         ),
     })
   },

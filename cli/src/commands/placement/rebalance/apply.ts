@@ -33,7 +33,7 @@ export const apply = defineVerb({
     ...planFlags,
     movesPerNode: wholeNumber('count', 'maximum concurrent moves per node', [1, 64]),
     movesPerDomain: wholeNumber('count', 'maximum concurrent moves per rack', [1, 1024]),
-    bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB'),
+    bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB', 'rate'),
     ...mutationFlags,
     ...waitFlags,
   },

@@ -1,4 +1,4 @@
-/** `keelson placement rebalance pause` and `resume`: suspend or continue a running rebalance. */
+/** `keelson placement rebalance suspend` and `resume`: suspend or continue a running rebalance. */
 import {
   PauseRebalanceResponse,
   PlacementServiceService,
@@ -7,16 +7,16 @@ import {
 import { outcomeView, requireResponseField } from '../../../resource/index.ts'
 import { defineVerb, mutationFlags, optionalArgument } from '../../../verb/index.ts'
 
-/** `placement rebalance pause`. */
+/** `placement rebalance suspend`. */
 export const pause = defineVerb({
-  name: 'pause',
+  name: 'suspend',
   summary: 'pause a rebalance after its running moves finish',
   description: 'A paused rebalance keeps its progress. Use operation cancel to end it.',
   args: {
     operation: optionalArgument('operation name (default: the running rebalance)', 'operation'),
   },
   flags: mutationFlags,
-  examples: ['placement rebalance pause', 'placement rebalance pause --dry-run'],
+  examples: ['placement rebalance suspend', 'placement rebalance suspend --dry-run'],
   async run({ args: { operation = '' }, flags: { dryRun }, session }) {
     const client = await session.client()
     const { pauseRebalance } = PlacementServiceService

@@ -23,7 +23,7 @@ export const planFlags = {
     Object.keys(OBJECTIVES) as ObjectiveWord[],
     'rebalance goal: even utilization (the default), capacity for more workloads or even load; wear is not supported',
   ),
-  budget: sizeBytes('maximum data to copy, such as 200GiB'),
+  budget: sizeBytes('maximum data to copy, such as 200GiB', 'capacity'),
   maxMoves: wholeNumber('count', 'maximum number of moves', [1, 1000]),
   selector: text('selector', 'move only between nodes with matching labels, such as "rack=a"', {
     short: 'l',

@@ -1,11 +1,12 @@
-/** `keelson volume replica`: add and remove replicas. */
+/** `keelson volume replica`: add, migrate and remove replicas. */
 import type { VerbGroup } from '../../../verb/index.ts'
+import { move } from '../move.ts'
 import { add } from './add.ts'
 import { remove } from './remove.ts'
 
 /** The group. */
 export const replica: VerbGroup = {
   name: 'replica',
-  summary: 'add or remove volume replicas',
-  verbs: [add, remove],
+  summary: 'add, migrate or remove volume replicas',
+  verbs: [add, move, remove],
 }

@@ -1,0 +1,94 @@
+/** The current CLI runs the recorded commands of every release. */
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import type { Outcome } from '../../cli/src/testing/index.ts'
+import { helpExamples, parseCommand } from '../docs/command-lines.ts'
+import { isBroken, runExample, startExampleCluster } from '../docs/example-cluster.ts'
+import type { Cluster } from '../manifests/cluster.ts'
+import { temporaryDirectory } from '../programs/index.ts'
+import type { RecordedCommand } from './commands.ts'
+import { hasCommit, releasedCli } from './released-cli.ts'
+
+/** 0.4.0, the last release before commands were renamed. */
+const RELEASE = 'bea99e32'
+
+const recorded = globSync('[0-9]*', { cwd: import.meta.dirname }).flatMap(
+  (release): RecordedCommand[] => {
+    const packed = readFileSync(join(import.meta.dirname, release, 'commands.json.gz'))
+    return JSON.parse(gunzipSync(packed).toString())
+  },
+)
+
+// test/docs/examples.test.ts runs those that are still in the help.
+const current = new Set(await helpExamples())
+const examples = [...new Set(recorded.flatMap((one) => one.examples))].filter(
+  // No release had an image of that name.
+  (line) => !current.has(line) && !line.includes('ubuntu-24.04'),
+)
+
+let cluster: Cluster
+
+beforeAll(async () => {
+  cluster = await startExampleCluster()
+})
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+it('knows every command and flag', async () => {
+  const lines = recorded.flatMap(({ flags, names }) => [
+    ...names,
+    ...flags.map((flag) => `${names[0]} ${flag}`),
+  ])
+  expect(lines.length).toBeGreaterThan(1_000)
+
+  // Without a value, this one prints the CLI's version.
+  const versioned = await parseCommand('placement policy show --version 3'.split(' '))
+  expect(versioned?.values.version).toBe(3)
+
+  for (const line of new Set(lines.filter((one) => !one.endsWith('--version=')))) {
+    const result = await parseCommand(line.replace(/=$/, '').split(' ')).then(
+      (command) => (command ? 'runs' : 'prints help'),
+      String,
+    )
+    expect.soft(result, line).toMatch(line.endsWith('=') ? /argument missing/ : /^runs$|required/)
+  }
+})
+
+it('runs every example', async () => {
+  for (const line of examples) {
+    const outcome = await runExample(cluster, line)
+    if (outcome) expect.soft(isBroken(outcome), `${line}: ${outcome.stderr}`).toBe(false)
+  }
+})
+
+/** Without IDs, times and ages, which differ between two runs. */
+function comparable({ code, stdout }: Outcome): string {
+  const masked = stdout.replace(
+    /[0-9a-f]{8}[0-9a-f-]*|\d{4}-\d\d-\d\d[T ][\d:.]+|(\d[\d.]* ?(ms|s|m|h))+\b/g,
+    '#',
+  )
+  return `${code}\n${masked.replace(/ +/g, ' ')}`
+}
+
+it.skipIf(!hasCommit(RELEASE))('gives former spellings their output and exit codes', async () => {
+  await using directory = await temporaryDirectory()
+  const released = await releasedCli(RELEASE, directory.path)
+  let compared = 0
+
+  // Streams, metrics and usage change from one moment to the next. The release looks for
+  // --flavors in the process's directory.
+  for (const line of examples.filter(
+    (one) => !/watch|follow|wait |readings|vm top|usage|--flavors/.test(one),
+  )) {
+    // The cluster's revision can advance between the two runs.
+    await vi.waitFor(async () => {
+      const before = await runExample(cluster, line, released)
+      if (!before) return
+
+      expect(comparable((await runExample(cluster, line))!), line).toBe(comparable(before))
+      compared++
+    }, 120_000)
+  }
+  expect(compared).toBeGreaterThan(60)
+})
