@@ -21,6 +21,22 @@ export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer
   )
 }
 
+/**
+ * The peer that an Inconsistent replica should resync from, if no resync is running. DRBD 9 keeps a
+ * disk Inconsistent after a resync from an unstable source, and does not always start another.
+ */
+export function findIdleSyncSource({ device, peers }: KernelResource): KernelPeer | undefined {
+  const isIdle = peers.every(({ replication }) => ['Established', 'Off'].includes(replication))
+  if (device?.disk !== 'Inconsistent' || !isIdle) return undefined
+
+  const sources = peers.filter(
+    ({ disk, replication }) => disk === 'UpToDate' && replication === 'Established',
+  )
+
+  // A secondary is an unstable source while another node is primary.
+  return sources.find(({ role }) => role === 'Primary') ?? sources[0]
+}
+
 /** Whether a connection to an UpToDate peer has blocks marked out of sync, and no resync. */
 export function isOutOfSyncWithoutResync({
   disk,

@@ -93,6 +93,31 @@ describe('states that should not last', () => {
     const state = resource(written, { device, role: 'Primary' })
     expect(remediesAfter(lasting(state, 1))).toEqual(['reconnect'])
   })
+  describe('an Inconsistent replica beside two UpToDate peers', () => {
+    const primary = { ...PEER, nodeId: 2, name: 'n3', role: 'Primary' }
+    const stuck = resource(
+      {},
+      { device: { ...device, disk: 'Inconsistent' }, peers: [PEER, primary] },
+    )
+
+    it('reconnects only to the primary after a minute without a resync', () => {
+      const first = findHealthProblems([stuck], new Map(), 0)
+      const later = findHealthProblems([stuck], first.history, 60_000)
+
+      expect(first.problems).toEqual([])
+      expect(later.problems).toMatchObject([{ remedy: 'reconnect', nodeId: primary.nodeId }])
+    })
+
+    it('is left alone while it resyncs from the other peer', () => {
+      const syncing = { ...stuck, peers: [{ ...PEER, ...copying }, primary] }
+      expect(remediesAfter(lasting(syncing, 4))).toEqual([])
+    })
+
+    it('keeps its connections while it is the primary', () => {
+      const serving = { ...stuck, role: 'Primary', peers: [PEER, { ...PEER, nodeId: 2 }] }
+      expect(remediesAfter(lasting(serving, 1))).toEqual([undefined])
+    })
+  })
   it('progress, or another one that is copied first, is no problem', () => {
     const slow = Array.from({ length: 60 }, (_, minute) => [
       resource({ ...copying, outOfSyncBytes: 4096 * (100 - minute) }),

@@ -2,7 +2,11 @@
  * Detects stuck DRBD states, which differ from slow ones by how long they last. Pure: the caller
  * passes the history from one check to the next.
  */
-import { canClearOutOfSyncBlocks, isOutOfSyncWithoutResync } from './agreement.ts'
+import {
+  canClearOutOfSyncBlocks,
+  findIdleSyncSource,
+  isOutOfSyncWithoutResync,
+} from './agreement.ts'
 import type { KernelPeer, KernelResource } from './state.ts'
 
 /** What helps: a new connection, or a resource that is taken down and brought up. */
@@ -104,6 +108,11 @@ function suspicionOf(
   if (syncSuspended.includes('dependency') && !isSomethingCopied) {
     const text = `has a resync with ${name} queued, but no other resync is running`
     return { resource, text, ...toHelp, patienceMs: 2 * MINUTE_MS }
+  }
+  if (peer === findIdleSyncSource(kernel)) {
+    const text = `is Inconsistent, but no resync from ${name} is running`
+    // An Inconsistent primary reads its data through this connection.
+    return { resource, text, ...(kernel.role === 'Primary' ? {} : toHelp), patienceMs: MINUTE_MS }
   }
   if (BEFORE_RESYNC.test(replication)) {
     const text = `is stuck in ${replication} with ${name}`
