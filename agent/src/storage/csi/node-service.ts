@@ -2,6 +2,7 @@
  * The CSI Node service: stages, publishes, unpublishes and unstages volumes for the kubelet.
  * Started work finishes even if the call is cancelled, so no file system is left half created.
  */
+
 import { mkdir, open, stat, statfs } from 'node:fs/promises'
 import {
   type CsiVolumeAccess,
@@ -34,6 +35,7 @@ import {
   resolveMountPath,
   unmount,
 } from './mounts.ts'
+import { requireSharedMounts } from './propagation.ts'
 
 /** A volume on this node. */
 export type LocalVolume = Pick<ObservedReplica, 'devicePath' | 'message' | 'phase' | 'sizeBytes'>
@@ -68,6 +70,8 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const use = parseVolumeCapability(volumeCapability)
       await run(name, async () => {
         const volume = find(name)
+        if (use.as !== 'Device') await requireSharedMounts(await existing(path))
+
         if (use.as === 'Device') deviceOf(name, volume)
         else if (!(await isMounted(knownDeviceOf(name, volume), await existing(path))))
           await stage(runner, deviceOf(name, volume), await existing(path), use)
@@ -94,6 +98,8 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const use = parseVolumeCapability(request.volumeCapability)
       await run(name, async () => {
         const volume = find(name)
+        await requireSharedMounts(await existing(target))
+
         if (use.as === 'Device') {
           const isNewWriter = !readonly && !isHotplugPod(request.volumeContext)
           return showDevice(runner, deviceOf(name, volume), await existing(target), isNewWriter)
