@@ -19,10 +19,11 @@ rules:
   - apiGroups: [""]
     resources: [limitranges, serviceaccounts]
     verbs: [create, patch]
-  # For `keelson tenant kubeconfig`.
-  - apiGroups: [""]
-    resources: [serviceaccounts/token]
-    verbs: [create]
+  # For `keelson tenant kubeconfig`, a Role in each tenant's namespace allows tokens of that tenant's account.
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [roles]
+    verbs: [create, patch, bind, escalate]
+    resourceNames: ["keelson:kubeconfig"]
   # Security groups become policies, which find pods by labels; whose a pod is, its owners tell.
   - apiGroups: [sdn.cozystack.io]
     resources: [securitygroups, securitygroups/status]

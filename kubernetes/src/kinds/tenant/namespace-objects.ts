@@ -20,6 +20,12 @@ const BINDINGS: ObjectKind = {
   plural: 'rolebindings',
   namespaced: true,
 }
+const ROLES: ObjectKind = { ...BINDINGS, kind: 'Role', plural: 'roles' }
+const LAYER_ACCOUNT = {
+  kind: 'ServiceAccount',
+  name: 'keelson-kubernetes',
+  namespace: 'keelson-csi',
+}
 
 /** An object of a tenant. */
 export interface TenantOwnedObject extends InstallManifest {
@@ -37,6 +43,7 @@ export function tenantNamespaceObjects(
   const cilium = { metadata: { name: namespace, ownerReferences: [owner] } }
   const all: readonly TenantOwnedObject[] = [
     ...networkPolicies(seat),
+    ...tokenRight(namespace),
     { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
     // The binding comes first, so that the account's first token already has its rights.
     binding(seat),
@@ -48,6 +55,25 @@ export function tenantNamespaceObjects(
     ...one,
     object: { ...object, metadata: { ...object.metadata, labels: MANAGED_BY_LABEL } },
   }))
+}
+
+/** Lets the layer issue tokens for the tenant's account, and for no other. */
+function tokenRight(namespace: string): readonly InstallManifest[] {
+  const metadata = { name: 'keelson:kubeconfig', namespace }
+  const rules = [
+    {
+      apiGroups: [''],
+      resources: ['serviceaccounts/token'],
+      resourceNames: [namespace],
+      verbs: ['create'],
+    },
+  ]
+  const roleRef = { apiGroup: RBAC, kind: ROLES.kind, name: metadata.name }
+
+  return [
+    { kind: ROLES, object: { metadata, rules } },
+    { kind: BINDINGS, object: { metadata, roleRef, subjects: [LAYER_ACCOUNT] } },
+  ]
 }
 
 /** Apps that a tenant turns on for itself and all below it. */
