@@ -19,6 +19,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: micro }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   quorum:
     description: Synchronous replication settings.
     properties:
@@ -256,6 +257,15 @@ objects:
       selector: { app: "${name}" }
       ports: [{ name: mongodb, port: 27017, targetPort: mongodb }]
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: { app: "${name}" }
+        ports: [{ name: mongodb, port: 27017, targetPort: mongodb }]
+
   $if hasStore:
     s3:
       apiVersion: v1
@@ -347,7 +357,9 @@ show:
     ${live.?store.?status.?serverRecoveryWindow[?name + "-postgres"].?lastSuccessfulBackupTime
     .orValue("")}
   secrets: ["${name}-credentials"]
-  services: ["${name}"]
+  services:
+    - ${name}
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 3

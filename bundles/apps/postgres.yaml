@@ -27,6 +27,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.micro }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   postgresql:
     description: PostgreSQL server settings.
     properties:
@@ -475,6 +476,15 @@ objects:
                 volumeMounts: [{ name: scripts, mountPath: /grants, readOnly: true }]
             volumes: [{ name: scripts, configMap: { name: "${name}-grants" } }]
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: { cnpg.io/cluster: "${name}", cnpg.io/instanceRole: primary }
+        ports: [{ name: postgres, port: 5432 }]
+
   $if spec.external:
     external:
       apiVersion: v1
@@ -608,6 +618,7 @@ show:
     - ${name}-ro
     - ${name}-rw
     - $if spec.external: ${name}-external-write
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 3

@@ -33,6 +33,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   authEnabled:
     type: boolean
     default: true
@@ -107,6 +108,15 @@ objects:
       metadata: { name: "${name}" }
       spec: { selector: { matchLabels: "${pods}" }, podMetricsEndpoints: [{ port: metrics }] }
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: { <<: *pods, redisfailovers-role: master }
+        ports: [{ name: redis, port: 6379, targetPort: redis }]
+
   $if spec.external:
     external:
       apiVersion: v1
@@ -163,6 +173,7 @@ show:
     - rfrm-${name}
     - rfrs-${name}
     - $if spec.external: ${name}-external-lb
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 3

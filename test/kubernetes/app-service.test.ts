@@ -161,6 +161,13 @@ it("issues a new tenant's kubeconfig, which works only in its namespace and unti
   expect(await asTenant('auth', 'can-i', 'create', 'postgreses')).toBe('yes\n')
   await expect(asTenant('get', 'postgreses', '-n', 'tenant-bank')).rejects.toThrow('Forbidden')
 
+  const asLayer = '--as=system:serviceaccount:keelson-csi:keelson-kubernetes'
+  for (const namespace of ['tenant-fresh', 'kube-system']) {
+    await expect(kubectl('create', 'token', 'default', '-n', namespace, asLayer)).rejects.toThrow(
+      'forbidden',
+    )
+  }
+
   const { events } = await admin('ListEvents', { subject: 'tenant/fresh' })
   expect(events).toContainEqual(expect.objectContaining({ reason: 'KubeconfigIssued' }))
 
@@ -232,6 +239,53 @@ it('names what blocks an app when the wait ends', async () => {
     expect(code).not.toBe(0)
     return /is not ready after.*install its operator/s.test(stderr) || undefined
   })
+})
+
+it("gives a database an address for only its own tenant's routers", async () => {
+  const { kubectl } = driver.kubernetes
+  const slowly = { interval: 500, timeout: 60_000 }
+  const specOf = async (object: string) =>
+    JSON.parse(await kubectl('get', object, '-n', SPACE, '-o', 'json')).spec
+  const ranges = async () => (await specOf('service/vms')).loadBalancerSourceRanges
+  async function succeed(line: string): Promise<string> {
+    const { code, stderr, stdout } = await cli(line)
+    expect(code, stderr).toBe(0)
+    return stdout
+  }
+
+  await kubectl(
+    'create',
+    'configmap',
+    'keelson-apps',
+    '-n',
+    'keelson-csi',
+    '--from-literal=podSubnet=10.244.0.0/16',
+  )
+  await kubectl('create', 'service', 'clusterip', 'vms', '--tcp=5432', '-n', SPACE)
+  await kubectl('label', 'service/vms', 'keelson.io/vm-access=true', '-n', SPACE)
+  await expect.poll(ranges, slowly).toEqual(['255.255.255.255/32'])
+  expect((await specOf('service/vms')).ports[0]).not.toHaveProperty('nodePort')
+  await expect
+    .poll(() => specOf('networkpolicy/vms.load-balancer'), slowly)
+    .toMatchObject({
+      podSelector: { matchLabels: { app: 'vms' } },
+      ingress: [{ from: [{ ipBlock: { except: ['10.244.0.0/16'] } }], ports: [{ port: 5432 }] }],
+    })
+
+  await succeed(
+    'network create public --physical public --bridge br-public --subnet 192.0.2.0/24 --share',
+  )
+  for (const tenant of ['bank', 'shop']) {
+    await succeed(`network create ${tenant}-lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
+    await succeed(
+      `router create ${tenant} --network ${tenant}-lan --external-network public --tenant ${tenant}`,
+    )
+  }
+  const [address] = /192\.0\.2\.\d+/.exec(await succeed('router show shop --tenant shop'))!
+  await expect.poll(ranges, slowly).toEqual([`${address}/32`])
+
+  await succeed('router delete shop --tenant shop')
+  await expect.poll(ranges, slowly).toEqual(['255.255.255.255/32'])
 })
 
 it('says so while no layer is there', async () => {

@@ -94,6 +94,10 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
     default: false,
     description: 'Whether the app is exposed outside the cluster.',
   },
+  vmAccess: {
+    type: 'boolean',
+    description: "Whether the app gets an address that only its tenant's libvirt VMs can reach.",
+  },
 }
 
 /** The short form in which an app's file declares fields. */

@@ -2,10 +2,12 @@
  * Implements the Tenant kind, which gives each owner of resources a namespace with a quota, RBAC
  * and network isolation.
  */
+
 import type { GroupKindModule } from '../apps-group/index.ts'
 import { ATTACHMENT_POLICY } from './attachment-policy.ts'
 import { createTenantController } from './controller.ts'
 import { DEFINITION } from './definition.ts'
+import { createLoadBalancerPolicyController, createVmAccessController } from './load-balancers.ts'
 import { createLogOutputController } from './log-outputs.ts'
 import { GUARD_POLICIES } from './policies.ts'
 import { createTenantPublisher } from './publish.ts'
@@ -33,6 +35,8 @@ export const TENANT_MODULE: GroupKindModule = {
       createTenantPublisher(world),
       createRootDomainController(world),
       createLogOutputController(world),
+      createVmAccessController(world),
+      createLoadBalancerPolicyController(world),
     ]
   },
 }
