@@ -14,40 +14,46 @@ function inDays(days: number): AuthorityOptions {
   return { clock: { ...systemClock, now: () => Date.now() + days * 86_400_000 }, rng: systemRng }
 }
 
-it('reports an expiring certificate, and renews it under a running etcd', async () => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-etcd-tls-'))
-  const file = (name: string): string => join(directory.path, name)
-  const { certificatePem, privateKeyPem } = await createAuthority({ ...inDays(-400), name: 'etcd' })
-  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  const keyPem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
-  const authorityPem = certificatePem + privateKeyPem
-  const tls = {
-    authorityFile: file('ca.pem'),
-    certificateFile: file('member.pem'),
-    keyFile: file('member.key'),
-  }
-  await writeFile(file('ca.key'), authorityPem)
-  await writeFile(tls.authorityFile, certificatePem)
-  await writeFile(tls.keyFile, keyPem)
-  await writeFile(
-    tls.certificateFile,
-    await issueEtcdCertificate(authorityPem, { address: '127.0.0.1', keyPem }, inDays(-360)),
-  )
-  await using etcd = await startSecureEtcd(tls, tls)
-  async function problem(): Promise<string | undefined> {
-    const client = await createEtcdClient({ endpoints: [etcd.endpoint], tls })
-    return (await readMembership(client).finally(client.close)).members[0]?.problem
-  }
-  const renew = (days: number): Promise<string> =>
-    renewEtcdCertificate(directory.path, inDays(days))
+it.each([{ address: '127.0.0.1' }, { address: '192.0.2.1', withLoopback: true }])(
+  'reports an expiring certificate of $address, and renews it under a running etcd',
+  async (subject) => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-etcd-tls-'))
+    const file = (name: string): string => join(directory.path, name)
+    const { certificatePem, privateKeyPem } = await createAuthority({
+      ...inDays(-400),
+      name: 'etcd',
+    })
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    const keyPem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+    const authorityPem = certificatePem + privateKeyPem
+    const tls = {
+      authorityFile: file('ca.pem'),
+      certificateFile: file('member.pem'),
+      keyFile: file('member.key'),
+    }
+    await writeFile(file('ca.key'), authorityPem)
+    await writeFile(tls.authorityFile, certificatePem)
+    await writeFile(tls.keyFile, keyPem)
+    await writeFile(
+      tls.certificateFile,
+      await issueEtcdCertificate(authorityPem, { ...subject, keyPem }, inDays(-360)),
+    )
+    await using etcd = await startSecureEtcd(tls, tls)
+    async function problem(): Promise<string | undefined> {
+      const client = await createEtcdClient({ endpoints: [etcd.endpoint], tls })
+      return (await readMembership(client).finally(client.close)).members[0]?.problem
+    }
+    const renew = (days: number): Promise<string> =>
+      renewEtcdCertificate(directory.path, inDays(days))
 
-  await expect.poll(problem).toMatch(/^its certificate expires/)
-  expect(await renew(0)).toMatch(/^renewed/)
-  await expect.poll(problem).toBe('')
-  expect(await renew(200)).toMatch(/is valid until/)
-  // The clock is wrong, and is then corrected.
-  await expect(renew(-5_000)).rejects.toThrow('the etcd CA is not valid')
-  expect(await renew(1_000)).toMatch(/^renewed/)
-  expect(await renew(0)).toMatch(/^renewed/)
-  await expect.poll(problem).toBe('')
-})
+    await expect.poll(problem).toMatch(/^its certificate expires/)
+    expect(await renew(0)).toMatch(/^renewed/)
+    await expect.poll(problem).toBe('')
+    expect(await renew(200)).toMatch(/is valid until/)
+    // The clock is wrong, and is then corrected.
+    await expect(renew(-5_000)).rejects.toThrow('the etcd CA is not valid')
+    expect(await renew(1_000)).toMatch(/^renewed/)
+    expect(await renew(0)).toMatch(/^renewed/)
+    await expect.poll(problem).toBe('')
+  },
+)

@@ -24,7 +24,8 @@ export async function renewEtcdCertificate(
   const now = options.clock.now()
   if (now >= validityOf(current).notBefore && now < renewalTime(current))
     return `${path} is valid until ${expiryOf(current)}`
-  const address = /^IP Address:(\S+)$/.exec(new X509Certificate(current).subjectAltName ?? '')?.[1]
+  const names = new X509Certificate(current).subjectAltName ?? ''
+  const [, address, loopback] = /^IP Address:(\S+)(, IP Address:127\.0\.0\.1)?$/.exec(names) ?? []
   if (address === undefined)
     throw new KeelsonError('FAILED_PRECONDITION', `${path} was not issued by Keelson`)
   const authorityPem = await read(join(directory, 'ca.key'))
@@ -33,7 +34,8 @@ export async function renewEtcdCertificate(
     throw new KeelsonError('FAILED_PRECONDITION', 'the etcd CA is not valid at this time', {
       details: [`it expires at ${expiryOf(authorityPem)}; check this server's clock`],
     })
-  const renewed = await issueEtcdCertificate(authorityPem, { address, keyPem: current }, options)
+  const subject = { address, keyPem: current, withLoopback: loopback !== undefined }
+  const renewed = await issueEtcdCertificate(authorityPem, subject, options)
   await writeFileDurably(path, renewed, { mode: 0o644 })
   return `renewed ${path} until ${expiryOf(renewed)}`
 }

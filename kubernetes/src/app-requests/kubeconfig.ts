@@ -9,18 +9,13 @@ import {
   CONFIG_MAPS,
   type KubeObject,
   type ObjectKind,
+  readApiEndpoints,
 } from '../api-server/index.ts'
 
 const ACCOUNTS: ObjectKind = {
   apiVersion: 'v1',
   kind: 'ServiceAccount',
   plural: 'serviceaccounts',
-  namespaced: true,
-}
-const ENDPOINT_SLICES: ObjectKind = {
-  apiVersion: 'discovery.k8s.io/v1',
-  kind: 'EndpointSlice',
-  plural: 'endpointslices',
   namespaced: true,
 }
 
@@ -34,11 +29,6 @@ const POLL_MS = 250
 interface TokenRequest extends KubeObject {
   readonly spec: { readonly expirationSeconds: number }
   readonly status?: { readonly token: string; readonly expirationTimestamp: string }
-}
-
-interface EndpointSlice extends KubeObject {
-  readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null
-  readonly ports?: readonly { readonly port: number }[] | null
 }
 
 interface RootCa extends KubeObject {
@@ -90,9 +80,10 @@ export async function issueKubeconfig(
 
 /** The layer's own address for the API server usually works only inside the cluster. */
 async function advertisedServer(api: ApiServer): Promise<string> {
-  const slice = await api.get<EndpointSlice>(ENDPOINT_SLICES, 'default/kubernetes')
-  const address = slice?.endpoints?.[0]?.addresses[0]
-  const port = slice?.ports?.[0]?.port
+  const {
+    addresses: [address],
+    port,
+  } = await readApiEndpoints(api)
   if (address && port) return `https://${isIPv6(address) ? `[${address}]` : address}:${port}`
 
   throw new KeelsonError('FAILED_PRECONDITION', 'the Kubernetes API server advertises no address', {

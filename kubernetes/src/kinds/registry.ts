@@ -22,6 +22,7 @@ import {
   createEvictionController,
   createNodeController,
   createOvsOwnerController,
+  createReadinessController,
   createVolumeReachController,
 } from './node/index.ts'
 import {
@@ -85,6 +86,7 @@ export function createAllControllers(
     createNodeController(world),
     createEvictionController(world),
     createOvsOwnerController(world),
+    createReadinessController(world),
     createVolumeReachController(world),
     createPodUsageController(world),
     createPersistentVolumeController(world),

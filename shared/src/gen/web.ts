@@ -652,7 +652,7 @@ export const forgetCoordinator: Method<{ readonly address?: string; readonly dry
   answer: () => ForgetCoordinatorResponseShape,
 }
 
-export const shutDownCluster: Method<{ readonly force?: boolean; readonly dryRun?: boolean }, ShutDownClusterResponse> = {
+export const shutDownCluster: Method<{ readonly force?: boolean; readonly dryRun?: boolean; readonly stopsPods?: boolean }, ShutDownClusterResponse> = {
   path: '/keelson.v1.ClusterService/ShutDownCluster',
   answer: () => ShutDownClusterResponseShape,
 }
@@ -4988,6 +4988,7 @@ const FailureToleranceShape: Shape = {
   data: () => ToleranceShape,
   vms: () => ToleranceShape,
   controlPlane: () => ToleranceShape,
+  kubernetes: { maybe: () => ToleranceShape },
 }
 
 const ToleranceShape: Shape = {

@@ -6,6 +6,17 @@ export const REPLICATION_CAPABILITY = 'drbd'
 /** Label of nodes whose pods the Kubernetes layer evicts during a drain. */
 export const EVICTS_LABEL = 'csi.keelson.io/evicts'
 
+/** Label of the nodes on which `platform install` runs Kubernetes: "control-plane" or "worker". */
+export const PLATFORM_ROLE_LABEL = 'platform.keelson.io/role'
+
+/** The Kubernetes layer sets this label to such a node's boot ID while Kubernetes works there. */
+export const PLATFORM_READY_LABEL = 'csi.keelson.io/ready-boot'
+
+/** Whether Kubernetes works on a node. A report from before its last reboot does not count. */
+export function isPlatformReady(labels: Readonly<Record<string, string>>, bootId: string): boolean {
+  return labels[PLATFORM_READY_LABEL] === bootId
+}
+
 /** Node label of the failure domain used where a class names none. */
 export const RACK_LABEL = 'topology.kubernetes.io/rack'
 

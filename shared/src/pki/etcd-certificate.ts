@@ -14,21 +14,24 @@ export interface EtcdSubject {
   readonly address: string
   /** A private key, or an earlier certificate for that key. */
   readonly keyPem: string
+  /** Makes the certificate valid for 127.0.0.1 too. */
+  readonly withLoopback?: boolean
 }
 
 /** `authorityPem` holds the CA's certificate and private key. Raises DATA_LOSS if it is damaged. */
 export async function issueEtcdCertificate(
   authorityPem: string,
-  { address, keyPem }: EtcdSubject,
+  { address, keyPem, withLoopback }: EtcdSubject,
   options: AuthorityOptions,
 ): Promise<string> {
   const certificatePem = parseBundle(authorityPem)[0]?.toString() ?? ''
   const authority = await loadAuthority({ certificatePem, privateKeyPem: authorityPem }, options)
+  const addresses = withLoopback ? [address, '127.0.0.1'] : [address]
   return authority.sign({
     commonName: 'keelson-etcd',
     publicKey: new Uint8Array(createPublicKey(keyPem).export({ type: 'spki', format: 'der' })),
     usage: ['serverAuth', 'clientAuth'],
-    names: [{ type: 'ip', value: address }],
+    names: addresses.map((value) => ({ type: 'ip', value })),
     validForMs: VALID_FOR_MS,
   })
 }

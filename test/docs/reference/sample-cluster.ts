@@ -47,6 +47,7 @@ export function sampleTerm(): Term {
     },
     audit: { counts: { Denied: 1 } },
     rateLimited: new Map([['shop', 1]]),
+    layers: {},
     power: { status: () => ({ attempts: { succeeded: 1, failed: 0 }, fencerCount: 1 }) },
   } as unknown as Term
 }

@@ -16,13 +16,14 @@ const OUTCOMES: Readonly<Partial<Record<FailureOutcome, readonly [string, Tone]>
 
 /** One verdict for each part, followed by what it lacks. */
 export function describeTolerance(
-  { controlPlane, data, vms }: FailureTolerance,
+  { controlPlane, data, kubernetes, vms }: FailureTolerance,
   to: Description,
 ): void {
   for (const [part, tolerance] of Object.entries({
     Data: data,
     VMs: vms,
     'Control plane': controlPlane,
+    ...(kubernetes && { 'Kubernetes control plane': kubernetes }),
   })) {
     const [verdict, tone] = (tolerance && OUTCOMES[tolerance.outcome]) ?? ['unknown', 'plain']
     to.line(`${part}: ${verdict}`, tone)

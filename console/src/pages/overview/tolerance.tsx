@@ -27,12 +27,14 @@ const COLUMNS: readonly Column<Row>[] = [
   ['', ([, [tone, word]]) => <State tone={tone}>{word}</State>],
 ]
 
-function nodeRows({ controlPlane, data, vms }: FailureTolerance): readonly Row[] {
-  return [
+function nodeRows({ controlPlane, data, kubernetes, vms }: FailureTolerance): readonly Row[] {
+  const rows: Row[] = [
     ['any node: data', OUTCOMES[data.outcome]],
     ['any node: VMs', OUTCOMES[vms.outcome]],
     ['any node: control plane', OUTCOMES[controlPlane.outcome]],
   ]
+  if (kubernetes) rows.push(['any node: Kubernetes', OUTCOMES[kubernetes.outcome]])
+  return rows
 }
 
 function rackRows(racks: readonly GuaranteeCheck[]): readonly Row[] {
@@ -63,7 +65,9 @@ function Gap({
 
 export function FailureToleranceSummary(): JSX.Element {
   const tolerance = useTolerance()
-  const parts = tolerance ? [tolerance.data, tolerance.vms, tolerance.controlPlane] : []
+  const parts = tolerance
+    ? [tolerance.data, tolerance.vms, tolerance.controlPlane, tolerance.kubernetes]
+    : []
   return (
     <Section title="Failure tolerance" aside={<a href={routeHref('capacity')}>Details</a>}>
       <QueryView of={useFailureImpact()} computes>
@@ -81,7 +85,7 @@ export function FailureToleranceSummary(): JSX.Element {
         }}
       </QueryView>
       {parts
-        .flatMap(({ gaps }) => gaps)
+        .flatMap((part) => part?.gaps ?? [])
         .map((gap) => (
           <Gap key={gap.problem + gap.remedy} of={gap} />
         ))}

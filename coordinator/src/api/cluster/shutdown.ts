@@ -10,9 +10,9 @@ export function shutdownHandlers(
   current: CurrentTerm,
 ): Pick<ServiceHandlers<typeof ClusterServiceService>, 'shutDownCluster' | 'startCluster'> {
   return {
-    async shutDownCluster({ dryRun, force }, context) {
+    async shutDownCluster({ dryRun, force, stopsPods = false }, context) {
       const { submit, term } = authorizeMutation(current, context)
-      await submit('ShutDownCluster', { force, dryRun })
+      await submit('ShutDownCluster', { force, stopsPods, dryRun })
       return { vmCount: vmsMeantToRun(term.pipeline.state).length }
     },
 

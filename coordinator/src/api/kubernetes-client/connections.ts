@@ -48,6 +48,8 @@ export interface LayerConnections {
    * and UNAVAILABLE when it is not known whether something was done.
    */
   ask(question: ForwardedLayerRequest): Promise<Uint8Array>
+  /** Since when no layer is connected. A standby does not know. */
+  absentSince?(): number | undefined
   /** Ends every call; layers dial again. */
   stop(error: KeelsonError): void
 }
@@ -70,6 +72,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
   const calls: LayerStream[] = []
   const waiting = new Map<number, Waiting>()
   let asked = 0
+  let leftAt = clock.now()
 
   function end(id: number): Waiting | undefined {
     const one = waiting.get(id)
@@ -81,6 +84,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
   function leave(call: LayerStream): void {
     const place = calls.indexOf(call)
     if (place >= 0) calls.splice(place, 1)
+    leftAt = clock.now()
     for (const [id, { from }] of waiting)
       if (from === call)
         end(id)?.reject(unknown('the Kubernetes layer disconnected before responding'))
@@ -131,6 +135,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
       }
       return promise
     },
+    absentSince: () => (calls.length === 0 ? leftAt : undefined),
     stop(error) {
       for (const call of [...calls]) {
         call.close(error)

@@ -34,6 +34,8 @@ export interface ControlPlaneStatus {
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
   readonly unreadyApps?: ReadonlyMap<string, UnreadyApp> | undefined
+  /** Since when no Kubernetes layer is connected. */
+  readonly layerAbsentSince?: number | undefined
   /** Records that cannot be exchanged with their nodes. */
   readonly syncFaults?: readonly FindingCase[]
   /** Absent on a standby, and until a new leader has checked all resources. */

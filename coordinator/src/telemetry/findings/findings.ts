@@ -12,6 +12,7 @@ import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import { convergenceFindings } from './convergence.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { isolationFindings } from './isolation.ts'
+import { kubernetesFindings } from './kubernetes.ts'
 import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
@@ -56,6 +57,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...stalledOperationFindings(state),
     ...networkFindings(state),
     ...clusterFindings(state, around),
+    ...kubernetesFindings(state, around),
     ...backupFindings(state, around.now),
     appFinding(around.unreadyApps, around.now),
     ...tenantFindings(state),

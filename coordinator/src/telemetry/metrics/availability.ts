@@ -17,6 +17,7 @@ export function availabilityMetrics(
     data: tolerance.data,
     vms: tolerance.vms,
     control_plane: tolerance.controlPlane,
+    ...(tolerance.kubernetes && { kubernetes: tolerance.kubernetes }),
   }
   return [
     gauge(
@@ -36,7 +37,7 @@ export function availabilityMetrics(
     ),
     gauge(
       'node_failure_tolerated',
-      'Whether the part (data, vms or control_plane) recovers automatically from any one node failure.',
+      'Whether the part (data, vms, control_plane or kubernetes) recovers automatically from any one node failure.',
       Object.entries(parts ?? {}).map(([part, { outcome }]) => ({
         labels: { part },
         value: Number(outcome === 'Survives' || outcome === 'Empty'),

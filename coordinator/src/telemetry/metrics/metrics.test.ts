@@ -142,6 +142,7 @@ async function leaderMetrics(): Promise<string> {
     dispatcher,
     store: { status: async () => ({ ...(await store.status()), freeBytes: 5, members: [member] }) },
     controllers: { status: () => [controller], resyncs: () => [{ state: 'Running' }] },
+    layers: {},
     power: { status: () => ({ attempts: { succeeded: 1, failed: 0 }, fencerCount: 1 }) },
   } as unknown as Term
   const text = await renderMetrics({

@@ -18,7 +18,12 @@ import { isVmDown } from '../../vms/vm/outage.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { verdictOnLoss } from '../fencing/failover.ts'
 import { hasSurvivor } from '../fencing/policy.ts'
-import { type ControlPlane, outagesWithout } from '../node/control-plane.ts'
+import {
+  type ControlPlane,
+  kubernetesOutages,
+  kubernetesVoters,
+  outagesWithout,
+} from '../node/control-plane.ts'
 
 /** The evaluation visits every VM and volume on the main thread. */
 const MAX_NODES = 200
@@ -81,6 +86,10 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
     const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
     return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
   })
+  const voters = kubernetesVoters(state)
+  const kubernetes = voters.flatMap(({ server }) =>
+    kubernetesOutages(voters, server).map((outage) => ({ ...outage, subject: `node/${server}` })),
+  )
 
   const data = withOutages(
     unavailableVolumes(state),
@@ -94,6 +103,7 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
     data: hasData ? summarize(data) : EMPTY,
     vms: hasVms || vms.length > 0 ? summarize(vms) : EMPTY,
     controlPlane: summarize(outages),
+    ...(voters.length > 0 && { kubernetes: summarize(kubernetes) }),
   }
 }
 

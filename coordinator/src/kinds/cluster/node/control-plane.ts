@@ -2,6 +2,7 @@
  * Checks whether a coordinator and etcd's quorum would remain if given servers were lost or
  * rebooted.
  */
+import { isPlatformReady, PLATFORM_ROLE_LABEL } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 
 /** A coordinator, or a voting member of etcd. */
@@ -56,6 +57,28 @@ export function outagesWithout(
   return outages
 }
 
+/** The etcd members of the Kubernetes from `platform install`. */
+export function kubernetesVoters(state: StateView): readonly ControlPlaneMember[] {
+  return [...state.nodes.values()]
+    .filter(({ meta }) => meta.labels[PLATFORM_ROLE_LABEL] === 'control-plane')
+    .map(({ meta, status }) => ({
+      address: `Kubernetes on ${meta.name}`,
+      server: meta.name,
+      isDown: status.phase !== 'Online' || !isPlatformReady(meta.labels, status.bootId),
+    }))
+}
+
+/** Empty if Kubernetes keeps its quorum without the node. */
+export function kubernetesOutages(
+  voters: readonly ControlPlaneMember[],
+  node: string,
+): readonly Outage[] {
+  return outagesWithout({ coordinators: [], voters }, [node]).map((outage) => ({
+    ...outage,
+    problem: `Kubernetes' ${outage.problem}`,
+  }))
+}
+
 /**
  * Reasons against a reboot. A part that runs entirely on this node does not block it, because
  * waiting would never help. Members on offline nodes count as down: they may be shutting down.
@@ -74,5 +97,14 @@ export function controlPlaneBlockers(
     )
   }
   const checked = { coordinators: redundant(plane.coordinators), voters: redundant(plane.voters) }
-  return outagesWithout(checked, [node]).map(({ problem, remedy }) => `${problem}; ${remedy} first`)
+
+  // A Kubernetes that has lost its quorum already must not hold up the repair of its nodes.
+  const voters = redundant(kubernetesVoters(state))
+  const hasQuorum = voters.filter(({ isDown }) => !isDown).length * 2 > voters.length
+
+  const outages = [
+    ...outagesWithout(checked, [node]),
+    ...(hasQuorum ? kubernetesOutages(voters, node) : []),
+  ]
+  return outages.map(({ problem, remedy }) => `${problem}; ${remedy} first`)
 }

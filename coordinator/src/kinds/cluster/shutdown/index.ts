@@ -9,7 +9,11 @@ export { shutdownStatus, vmsMeantToRun } from './shutdown.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
-    readonly ShutDownCluster: { readonly force: boolean; readonly dryRun?: boolean }
+    readonly ShutDownCluster: {
+      readonly force: boolean
+      readonly stopsPods?: boolean
+      readonly dryRun?: boolean
+    }
     readonly StartCluster: {
       /** The nodes with a session. After a cold start, the records still show the old phases. */
       readonly connectedNodes: readonly string[]

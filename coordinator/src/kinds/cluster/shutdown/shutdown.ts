@@ -1,5 +1,12 @@
 /** Begins and ends a cluster shutdown, and reports its progress. */
-import { type ClusterShutdown, isDetaching, type VirtualMachine } from '@keelson/shared/model'
+import {
+  type ClusterShutdown,
+  isDetaching,
+  isPersistentVolume,
+  PLATFORM_ROLE_LABEL,
+  type VirtualMachine,
+  type Volume,
+} from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, isOnline, isShutDown } from '../../common/lookup.ts'
@@ -14,11 +21,11 @@ const SHOWN = 20
 /** FAILED_PRECONDITION for workloads that agents cannot stop, unless forced. */
 export function decideShutDownCluster(
   state: StateView,
-  { force, stamp }: CommandOf<'ShutDownCluster'>,
+  { force, stamp, stopsPods = false }: CommandOf<'ShutDownCluster'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   if (isShutDown(state)) return draft.decision({ name: '' })
-  const others = force ? [] : otherWorkloads(state)
+  const others = force ? [] : otherWorkloads(state, stopsPods)
   if (others.length > 0)
     refusePrecondition(
       'the cluster has workloads that Keelson cannot stop',
@@ -35,14 +42,21 @@ export function decideShutDownCluster(
   return draft.decision({ name: '' })
 }
 
-function otherWorkloads(state: StateView): string[] {
+function otherWorkloads(state: StateView, stopsPods: boolean): string[] {
+  const isStopped = (volume: Volume, node: string): boolean =>
+    stopsPods &&
+    isPersistentVolume(volume) &&
+    state.nodes.get(node)?.meta.labels[PLATFORM_ROLE_LABEL] !== undefined
+
   const vms = [...state.virtualMachines.values()]
     .filter((vm) => hasGuest(vm) && !isRunByAgent(state, vm))
     .map(({ meta, status }) => `vm/${meta.name} runs in ${status.engine?.name}`)
   const volumes = [...state.volumes.values()]
     .filter(({ meta }) => [...state.nodeIndex.vmsOf(meta.name)].length === 0)
-    .flatMap(({ meta, status }) =>
-      (status.attachments ?? []).map(({ node }) => `volume/${meta.name} is attached on ${node}`),
+    .flatMap((volume) =>
+      (volume.status.attachments ?? [])
+        .filter(({ node }) => !isStopped(volume, node))
+        .map(({ node }) => `volume/${volume.meta.name} is attached on ${node}`),
     )
   return [...vms, ...volumes]
 }

@@ -326,7 +326,11 @@ export interface FailureTolerance {
     | Tolerance
     | undefined;
   /** Whether a coordinator and its store stay available. */
-  controlPlane: Tolerance | undefined;
+  controlPlane:
+    | Tolerance
+    | undefined;
+  /** Whether the Kubernetes of `platform install` keeps its control plane; absent without it. */
+  kubernetes?: Tolerance | undefined;
 }
 
 /** The failure tolerance of one part of the cluster. */
@@ -618,6 +622,8 @@ export interface ShutDownClusterRequest {
   force: boolean;
   /** Only validates the request. */
   dryRun: boolean;
+  /** The caller stops the pods of `platform install`, so their volumes may be attached. */
+  stopsPods?: boolean | undefined;
 }
 
 /** The shutdown has begun; the cluster status shows its progress. */
@@ -1442,7 +1448,7 @@ export const ClusterShutdown: MessageFns<ClusterShutdown> = {
 };
 
 function createBaseFailureTolerance(): FailureTolerance {
-  return { data: undefined, vms: undefined, controlPlane: undefined };
+  return { data: undefined, vms: undefined, controlPlane: undefined, kubernetes: undefined };
 }
 
 export const FailureTolerance: MessageFns<FailureTolerance> = {
@@ -1455,6 +1461,9 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
     }
     if (message.controlPlane !== undefined) {
       Tolerance.encode(message.controlPlane, writer.uint32(26).fork()).join();
+    }
+    if (message.kubernetes !== undefined) {
+      Tolerance.encode(message.kubernetes, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -1496,6 +1505,14 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
             message.controlPlane = Tolerance.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.kubernetes = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1517,6 +1534,7 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
         : isSet(object.control_plane)
         ? Tolerance.fromJSON(object.control_plane)
         : undefined,
+      kubernetes: isSet(object.kubernetes) ? Tolerance.fromJSON(object.kubernetes) : undefined,
     };
   },
 
@@ -1531,6 +1549,9 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
     if (message.controlPlane !== undefined) {
       obj.controlPlane = Tolerance.toJSON(message.controlPlane);
     }
+    if (message.kubernetes !== undefined) {
+      obj.kubernetes = Tolerance.toJSON(message.kubernetes);
+    }
     return obj;
   },
 
@@ -1543,6 +1564,9 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
     message.vms = (object.vms !== undefined && object.vms !== null) ? Tolerance.fromPartial(object.vms) : undefined;
     message.controlPlane = (object.controlPlane !== undefined && object.controlPlane !== null)
       ? Tolerance.fromPartial(object.controlPlane)
+      : undefined;
+    message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
+      ? Tolerance.fromPartial(object.kubernetes)
       : undefined;
     return message;
   },
@@ -4330,7 +4354,7 @@ export const ConfirmHeldDeletionsResponse: MessageFns<ConfirmHeldDeletionsRespon
 };
 
 function createBaseShutDownClusterRequest(): ShutDownClusterRequest {
-  return { force: false, dryRun: false };
+  return { force: false, dryRun: false, stopsPods: undefined };
 }
 
 export const ShutDownClusterRequest: MessageFns<ShutDownClusterRequest> = {
@@ -4340,6 +4364,9 @@ export const ShutDownClusterRequest: MessageFns<ShutDownClusterRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.stopsPods !== undefined) {
+      writer.uint32(24).bool(message.stopsPods);
     }
     return writer;
   },
@@ -4373,6 +4400,14 @@ export const ShutDownClusterRequest: MessageFns<ShutDownClusterRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stopsPods = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4393,6 +4428,11 @@ export const ShutDownClusterRequest: MessageFns<ShutDownClusterRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      stopsPods: isSet(object.stopsPods)
+        ? globalThis.Boolean(object.stopsPods)
+        : isSet(object.stops_pods)
+        ? globalThis.Boolean(object.stops_pods)
+        : undefined,
     };
   },
 
@@ -4404,6 +4444,9 @@ export const ShutDownClusterRequest: MessageFns<ShutDownClusterRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.stopsPods !== undefined) {
+      obj.stopsPods = message.stopsPods;
+    }
     return obj;
   },
 
@@ -4414,6 +4457,7 @@ export const ShutDownClusterRequest: MessageFns<ShutDownClusterRequest> = {
     const message = createBaseShutDownClusterRequest();
     message.force = object.force ?? false;
     message.dryRun = object.dryRun ?? false;
+    message.stopsPods = object.stopsPods ?? undefined;
     return message;
   },
 };
