@@ -47,4 +47,21 @@ it('creates, changes and deletes an app by its forms, and by their copied comman
     await expect.poll(replicas).toBe('')
   }
   expect(user.errors).toEqual([])
+
+  await ask('tenant create bank --memory 1GiB')
+  const admin = await signIn(
+    browser,
+    (await ask('console')).url,
+    (await ask('cluster token create --user lee --role admin')).token,
+  )
+  await admin.visit('tenants/bank')
+  await admin.dialog.page().getByRole('button', { name: 'More' }).last().click()
+  await admin.open('Download kubeconfig', { 'API server URL': driver.kubernetes.server })
+  const [download] = await Promise.all([
+    admin.dialog.page().waitForEvent('download'),
+    admin.submit(),
+  ])
+  expect(await kubectl('--kubeconfig', await download.path(), 'get', 'quota')).toContain(
+    'tenant-quota',
+  )
 })

@@ -1,4 +1,5 @@
 /** The detail panel of a tenant: quota, current usage and usage history. */
+
 import type { Tenant, TenantSuspension } from '@keelson/shared/model'
 import { getTenant } from '@keelson/shared/web'
 import type { JSX } from 'preact'
@@ -9,6 +10,7 @@ import { humanizeName } from '../../format.ts'
 import { routeHref } from '../../route.ts'
 import { Conditions, Detail, History } from '../resource-list/index.ts'
 import { listResourceUsage, type ResourceUsage } from './amounts.ts'
+import { DOWNLOAD_KUBECONFIG } from './kubeconfig-action.ts'
 import { LIFECYCLE_ACTIONS } from './lifecycle-actions.ts'
 import { tenantStatusLabel } from './state.ts'
 import { Usage } from './usage.tsx'
@@ -52,7 +54,7 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
       <Conditions of={status.conditions} />
       {status.suspension && <SuspensionNote of={status.suspension} />}
       <ActionButtons
-        actions={[...TENANT_ACTIONS, ...LIFECYCLE_ACTIONS]}
+        actions={[...TENANT_ACTIONS, ...LIFECYCLE_ACTIONS, DOWNLOAD_KUBECONFIG]}
         shown={5}
         rows={[tenant]}
         noun="tenant"
