@@ -9,7 +9,7 @@ import { startCluster, type TestCluster } from './cluster.ts'
 const LAYER = {
   identity: { kind: 'user', user: 'layer', role: 'admin' },
   method: '/keelson.layer.v1.LayerService/AnswerQuestions',
-} as CallContext
+} as unknown as CallContext
 
 /** Connects a layer that lists these apps, and returns the function that disconnects it. */
 function connectLayer({ term }: TestCluster, apps: readonly object[]): () => Promise<void> {
@@ -21,7 +21,7 @@ function connectLayer({ term }: TestCluster, apps: readonly object[]): () => Pro
   }
 
   const stream = Object.assign(answers, { offer, close: () => answers.end() })
-  const session = layerHandlers(term).answerQuestions(stream as never, LAYER)
+  const session = layerHandlers(term).answerQuestions!(stream as never, LAYER)
   return async () => {
     stream.close()
     await session

@@ -77,6 +77,8 @@ export async function* followAsTenant(
           // The feed may have begun for a deleted tenant of the same name.
           yield reader.filter(commit)
         }
+        // An aborted replay is incomplete, and must not be marked as caught up.
+        if (signal.aborted) return
         if (lastVisible < lastRead) yield { revision: lastRead, changes: [] }
         position = lastRead
         quietAfter = lastRead
