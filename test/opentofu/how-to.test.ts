@@ -9,7 +9,7 @@ import { readText } from '../docs/markdown.ts'
 import { startCluster } from '../manifests/cluster.ts'
 import { createWorkspace, REQUIRED_PROVIDERS } from './workspace.ts'
 
-it('applies as printed', async () => {
+it('applies as printed, and cannot be half destroyed', async () => {
   const { file } = findCatalogImage('debian-13')!
   const image = Buffer.alloc(2 ** 20, 1)
   await using mirror = createServer(({ url = '' }, response) => {
@@ -31,4 +31,8 @@ it('applies as printed', async () => {
 
   await tofu.expectNoChanges()
   expect((await cluster.show('vm', 'db')).status.phase).toContain('RUNNING')
+
+  expect(await tofu.refused('plan -destroy')).toMatch(/Cannot delete volume .*protect/)
+  await cluster.ok('volume unprotect data')
+  await tofu.ok('destroy')
 })

@@ -171,6 +171,24 @@ it('keeps an omitted SMBIOS UUID and sector size, and resets them on request', a
   expect(await applied('smbios_uuid = ""', 'sector_size_bytes = 512')).toEqual(['', 512])
 })
 
+it('plans a partly unknown argument of an imported VM only if it can apply it', async () => {
+  await cluster.ok('vm create spelled --cpu 1 --memory 1GiB')
+  await write(
+    'import {\nto = keelson_virtual_machine.it\nid = "spelled"\n}',
+    'resource "terraform_data" "cpus" { input = 1 }',
+    resource(
+      'virtual_machine',
+      'spelled',
+      'compute = { vcpus = terraform_data.cpus.output, memory_bytes = "1024MiB" }',
+    ),
+  )
+  expect(await tofu.refused('plan')).toContain('a part of compute is not known until apply')
+
+  await tofu.ok('apply -target=terraform_data.cpus')
+  expect(await tofu.ok('apply')).toContain('1 imported, 0 added, 0 changed')
+  await tofu.expectNoChanges()
+})
+
 it('generates a configuration that matches an existing VM', async () => {
   await cluster.ok('vm create old --cpu 2 --memory 2GiB --disk 1GiB --label a=b')
   await write('import {\nto = keelson_virtual_machine.old\nid = "old"\n}')

@@ -18,6 +18,7 @@ func (r managed) ModifyPlan(
 	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
 ) {
 	if req.Plan.Raw.IsNull() {
+		r.previewDeletion(ctx, objectFrom(req.State.Raw), resp)
 		return
 	}
 	prior, config := objectFrom(req.State.Raw), objectFrom(req.Config.Raw)
@@ -93,8 +94,13 @@ func (r managed) planUpdate(
 		if err := r.planReplacement(change, resp); err != nil {
 			return err
 		}
+
+		imported, problems := resp.Private.GetKey(ctx, importedKey)
+		resp.Diagnostics.Append(problems...)
 		for _, field := range r.specFields() {
-			plan[field.TextName()] = change.planned(field)
+			if plan[field.TextName()], err = change.planned(field, imported != nil); err != nil {
+				return err
+			}
 		}
 		if len(resp.RequiresReplace) == 0 {
 			calls = append(calls, r.specCalls(change)...)

@@ -3,19 +3,58 @@
 
 package provider
 
-import "keelson.io/terraform-provider-keelson/internal/api"
+import (
+	"fmt"
 
-// planned returns the planned value of an argument. It is the prior value if the configuration
-// means the same, which makes the plan after an import empty.
-func (v versions) planned(field api.Field) any {
+	"keelson.io/terraform-provider-keelson/internal/api"
+)
+
+// importedKey marks an imported resource in its private state.
+const importedKey = "imported"
+
+// planned returns the planned value of an argument. The apply plans again with all values known,
+// and must then arrive at the same known parts. So a list or object keeps its prior spelling only
+// in an imported resource, where that makes the first plan empty.
+func (v versions) planned(field api.Field, isImported bool) (any, error) {
 	name := field.TextName()
-	if hasUnknown(v.config[name]) {
-		return withOpenOmissions(field, v.config[name], v.prior[name])
+	config, prior := v.config[name], v.prior[name]
+	isScalar := !api.IsObject(field) && !field.IsList() && !field.IsMap()
+	keepsPrior := prior != nil && !v.isChanged(name) && (isScalar || isImported)
+
+	switch {
+	case hasUnknown(config) && keepsPrior && isRespelled(config, prior):
+		return nil, fmt.Errorf("a part of %s is not known until apply, and the rest differs from "+
+			"the imported state.\n\nApply the source of the unknown value first, with -target.", name)
+	case hasUnknown(config):
+		return withOpenOmissions(field, config, prior), nil
+	case keepsPrior:
+		return prior, nil
 	}
-	if v.prior[name] != nil && !v.isChanged(name) {
-		return v.prior[name]
+	return v.withKeptOmissions(field), nil
+}
+
+// isRespelled reports whether a known part of a configured value differs from the prior one. A list
+// of another length does not count, because it changes whatever its unknown values are.
+func isRespelled(config, prior any) bool {
+	switch config := config.(type) {
+	case nil, unknown:
+	case api.Object:
+		for name, value := range config {
+			if isRespelled(value, api.AsObject(prior)[name]) {
+				return true
+			}
+		}
+	case []any:
+		before := api.AsList(prior)
+		for i, item := range config {
+			if len(before) == len(config) && isRespelled(item, before[i]) {
+				return true
+			}
+		}
+	default:
+		return config != prior
 	}
-	return v.withKeptOmissions(field)
+	return false
 }
 
 // withKeptOmissions returns the configured value, with the prior values of the omitted fields that

@@ -71,6 +71,21 @@ func (r managed) previewReplacement(
 	return refuseKeptVolumes(item, plan)
 }
 
+// previewDeletion fails the plan for a protected resource, before the apply deletes its users.
+// Other refusals are expected, because those users still exist.
+func (r managed) previewDeletion(
+	ctx context.Context, prior api.Object, resp *resource.ModifyPlanResponse,
+) {
+	if prior == nil || r.cluster.client == nil || !api.HasMethod("Protect"+r.message) {
+		return
+	}
+
+	_, err := r.cluster.dryRun(ctx, call{"Delete" + r.message, requestFor(prior, nil)})
+	if api.HasReason(err, "protected") {
+		report(&resp.Diagnostics, r.cannot("delete", prior), err)
+	}
+}
+
 // previewNamesake handles "taint" and -replace, which reach a provider as a creation.
 func (r managed) previewNamesake(
 	ctx context.Context, plan api.Object, resp *resource.ModifyPlanResponse,

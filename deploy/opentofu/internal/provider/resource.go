@@ -105,6 +105,7 @@ func (r managed) ImportState(
 		state["labels"] = r.managedLabels(nil, item)
 	}
 	assign(&resp.State.Raw, withOutputs(state, item))
+	resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("true"))...)
 }
 
 // withOutputs copies a plan or state, with the attributes that the cluster sets.
