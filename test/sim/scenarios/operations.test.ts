@@ -1,8 +1,19 @@
 /** Operations must be able to end, and cancelling one must not cost data or availability. */
+import { createSnapshotCommand } from '@keelson/coordinator/kinds'
 import { expect, it } from 'vitest'
-import { runScenario } from '../scenario.ts'
+import { ACTOR } from '../admin.ts'
+import { runScenario, type Scenario } from '../scenario.ts'
 
 const CLONE = { virtualMachine: 'web', snapshot: '', name: 'twin', labels: {} }
+
+async function enterRescue({ isWriting, run, state, until, wait }: Scenario): Promise<void> {
+  const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
+  await run('CreateImage', { name: 'os', labels: {}, spec })
+  await wait(12_000)
+  await run('RescueVirtualMachine', { name: 'web', image: 'os', sshKeys: [] })
+  await until(() => state().virtualMachines.get('web')!.status.rescue)
+  await until(() => isWriting('web'))
+}
 
 it('keeps a cancelled clone whose guest has started unreported', () =>
   runScenario({}, async ({ attempt, createVm, faults, guestsOf, run, state, until }) => {
@@ -49,14 +60,9 @@ it.each([
 
 it('names the commands that end a move whose source is used by a VM in rescue mode', () =>
   runScenario({ nodes: 4 }, async (scenario) => {
-    const { createVm, run, state, until, wait } = scenario
+    const { createVm, run, state, until } = scenario
     const fromNode = await createVm('web', 3)
-    const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
-    await run('CreateImage', { name: 'os', labels: {}, spec })
-    await wait(12_000)
-    await run('RescueVirtualMachine', { name: 'web', image: 'os', sshKeys: [] })
-    await until(() => state().virtualMachines.get('web')!.status.rescue)
-    await until(() => scenario.isWriting('web'))
+    await enterRescue(scenario)
 
     await run('MoveReplica', { volume: 'web-root', fromNode, toNode: '', toPool: '' })
     const move = () => state().runningOperation('VolumeMove', 'volume/web-root')
@@ -67,4 +73,25 @@ it('names the commands that end a move whose source is used by a VM in rescue mo
     await until(() => scenario.isWriting('web'))
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
     await until(() => !move())
+  }))
+
+it('deletes a destroyed node that has a snapshot of a rescue disk', () =>
+  runScenario({}, async (scenario) => {
+    const { admin, complete, createVm, faults, run, state, until, wait } = scenario
+    const node = await createVm('web', 1)
+    await enterRescue(scenario)
+
+    const named = { name: 'notes', labels: {}, dryRun: false }
+    await complete(
+      admin.sendCommand((admission) =>
+        createSnapshotCommand(admission, ACTOR, named, 'web-rescue'),
+      ),
+    )
+    await until(() => state().snapshots.get('notes')?.status.phase === 'Ready')
+    faults.destroy(node)
+    await wait(20_000)
+
+    await run('DeleteVirtualMachine', { name: 'web', keepVolumes: true, force: true })
+    await run('LoseNode', { node, acceptDataLoss: true })
+    await until(() => !state().nodes.has(node))
   }))

@@ -44,10 +44,11 @@ export function decideDeleteVirtualMachine(
   if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', help)
   if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
   const draft = createDraft(state, stamp)
-  const volumes = [
-    ...(keepVolumes ? rescueVolumes(vm) : volumesOfItsOwn(vm)),
-    ...unusedBootVolumes(state, vm),
-  ]
+  const unused = unusedBootVolumes(state, vm)
+  // A snapshot on a dead node goes only with that node, whose deletion waits for this VM's.
+  const volumes = keepVolumes
+    ? [...rescueVolumes(vm), ...unused].filter((volume) => !isRetained(state, volume))
+    : [...volumesOfItsOwn(vm), ...unused]
   for (const volume of volumes) {
     refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
     refuseShared(state, volume, name)
@@ -142,10 +143,15 @@ export function finishVmDeletion(draft: Draft, vm: VirtualMachine): void {
   const { state } = draft
   const isFree = (volume: string) =>
     state.volumes.has(volume) &&
-    !state.volumes.get(volume)?.spec.deletionProtection &&
     state.nodeIndex.vmsOf(volume).size === 1 &&
-    blockingSnapshots(state, volume).size === 0
+    !isRetained(state, volume)
   removeVm(draft, vm, volumesOfItsOwn(vm).filter(isFree))
+}
+
+/** Whether deletion protection or a snapshot keeps the volume. */
+function isRetained(state: StateView, volume: string): boolean {
+  const isProtected = state.volumes.get(volume)?.spec.deletionProtection === true
+  return isProtected || blockingSnapshots(state, volume).size > 0
 }
 
 /** The new volume of a reinstall or rescue that a forced deletion interrupts. */
