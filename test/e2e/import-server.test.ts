@@ -187,4 +187,8 @@ it('refuses a VM that cannot boot, and keeps the UUID and sector size if told to
 
   const { virtualMachine } = JSON.parse(await ok(`${line} --allow-unbootable -o json`))
   expect(virtualMachine.spec).toMatchObject({ smbiosUuid, disks: [{ sectorSizeBytes: 4096 }] })
+  expect(await ok('vm show desk')).toContain(smbiosUuid)
+
+  await ok('vm create reader --cpu 1 --memory 64M --volume desk-virtio0,ro,sector-size=4096')
+  expect(await ok('vm show reader')).toMatch(/SECTOR SIZE\n.* 4096/)
 })

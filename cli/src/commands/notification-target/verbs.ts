@@ -45,7 +45,7 @@ export const create = defineVerb({
   args: { name: argument('name of the notification target') },
   flags: { ...targetFlags, label: labels('labels to set; may be repeated'), ...mutationFlags },
   examples: [
-    'notification-target create ops --url smtp://mail.example.com --from keelson@example.com --to ops@example.com',
+    'notification-target create ops --url smtp://mail.example.com --mail-from keelson@example.com --mail-to ops@example.com',
     'notification-target create pager --url https://hooks.example.com/keelson --save-key pager.key --no-warnings',
     'notification-target create chat --format slack --url-file slack.url',
     'notification-target create monitor --url-file ping.url --heartbeat 1m',
@@ -72,7 +72,7 @@ export const update = defineVerb({
   args: EXISTING,
   flags: { ...targetFlags, ...mutationFlags },
   examples: [
-    'notification-target update ops --to ops@example.com --to oncall@example.com',
+    'notification-target update ops --mail-to ops@example.com --mail-to oncall@example.com',
     'notification-target update ops --username keelson --password-file smtp.password',
   ],
   async run({ args: { name }, flags, session }) {

@@ -102,6 +102,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ['On node drain', enumLabel(evictionOf(vm), 'EVICTION_POLICY_')],
       ['Priority', spec?.priority ? String(spec.priority) : ''],
       ['Started', timeAndAge(status?.startedAt, nowMs)],
+      ...(spec?.smbiosUuid ? [['SMBIOS UUID', spec.smbiosUuid] as const] : []),
       ...(spec?.deletionProtection ? [['Protection', 'deletion is refused'] as const] : []),
       ...lifeFields(meta, nowMs),
     ])
@@ -113,7 +114,10 @@ export const vmKind: Kind<VirtualMachine> = {
     to.section('Reserved on its node:', (inner) => inner.fields(reservedFields(status?.reserved)))
     describeConditions(to, status?.conditions ?? [], nowMs)
     to.section('Disks:', (inner) =>
-      inner.table(diskColumns(spec?.disks ?? []), status?.disks ?? []),
+      inner.table(
+        [...diskColumns(spec?.disks ?? []), ...sectorColumns(spec?.disks ?? [])],
+        status?.disks ?? [],
+      ),
     )
     to.section('Interfaces:', (inner) =>
       inner.table(interfaceColumns(spec?.interfaces ?? []), status?.interfaces ?? []),
@@ -236,6 +240,16 @@ function diskColumns(
     wanted.map(({ bus, name }) => [name, enumLabel(diskBusToJSON(bus), 'DISK_BUS_').toLowerCase()]),
   )
   return DISK_COLUMNS.toSpliced(2, 0, { title: 'BUS', cell: ({ name }) => buses.get(name) ?? '' })
+}
+
+/** Shows the sector size if a disk sets one. */
+function sectorColumns(
+  wanted: readonly VirtualMachineDisk[],
+): readonly Column<VirtualMachineDiskStatus>[] {
+  if (!wanted.some(({ sectorSizeBytes }) => sectorSizeBytes)) return []
+
+  const sizes = new Map(wanted.map(({ name, sectorSizeBytes }) => [name, sectorSizeBytes]))
+  return [{ title: 'SECTOR SIZE', cell: ({ name }) => String(sizes.get(name) ?? 512) }]
 }
 
 const DISK_COLUMNS: readonly Column<VirtualMachineDiskStatus>[] = [

@@ -16,6 +16,7 @@ import {
   choice,
   type Flag,
   labels,
+  memoryBytes as memoryFlag,
   mutationFlags,
   repeated,
   required,
@@ -59,7 +60,7 @@ export const importFlags = {
   ...sshLoginFlags,
   deploymentOption: text('id', "deployment option of the OVA (default: the OVA's default)"),
   cpu: wholeNumber('count', 'number of vCPUs (default: from the source)', [1, 1024]),
-  memory: sizeBytes('memory size (default: from the source)'),
+  memory: memoryFlag('memory size (default: from the source)'),
   firmware: choice(
     ['bios', 'uefi', 'uefi-secure-boot'],
     'boot firmware (default: from the source)',
