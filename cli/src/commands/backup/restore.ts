@@ -17,6 +17,7 @@ import {
   labels,
   mutationFlags,
   optionalArgument,
+  renamed,
   type Session,
   safeRetryFlags,
   text,
@@ -42,7 +43,7 @@ export const restore = defineVerb({
     'restores the newest backup of every VM and volume that does not exist.',
   args: { name: optionalArgument('name of the backup', 'backup') },
   flags: {
-    to: text('name', "name of the new volume or VM (default: the source's name)"),
+    to: renamed('name', text('name', "name of the new volume or VM (default: the source's name)")),
     disk: text('name', 'restore only this disk of a VM, to a volume'),
     inPlace: toggle("overwrite the disks of the backup's VM, after taking a snapshot"),
     restart: toggle('with --in-place, shut a running VM down first and start it afterward'),
@@ -65,12 +66,12 @@ export const restore = defineVerb({
   examples: [
     'backup restore web-monday --start',
     'backup restore web-monday --in-place --restart --dry-run',
-    'backup restore web-monday --disk root --to old-root',
+    'backup restore web-monday --disk root --name old-root',
     'backup restore --all --tenant shop --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
     if (flags.all === (name !== undefined)) throw usageError('name a backup, or pass --all')
-    if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --to and --disk')
+    if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --name and --disk')
     if (!flags.all && (flags.includeDeleted || flags.prefer))
       throw usageError('--include-deleted and --prefer need --all')
 

@@ -26,7 +26,7 @@ import type { BackupRecord } from '../backup-job/records.ts'
 import { markRestoring, type RestoreDisk } from './restore.ts'
 import { sourceOf } from './source.ts'
 
-const AS_NEW_VM = 'restore the backup to a new VM with keelson backup restore --to'
+const AS_NEW_VM = 'restore the backup to a new VM with keelson backup restore --name'
 
 /** The volume that receives each writable disk of the backup. Raises FAILED_PRECONDITION. */
 export function matchDisks(vm: VirtualMachine, backup: BackupRecord): readonly RestoreDisk[] {
@@ -42,7 +42,7 @@ export function matchDisks(vm: VirtualMachine, backup: BackupRecord): readonly R
     current.find((one) => localName(volumeOf(one)) === localName(volumeOf(disk))),
   )
 
-  return wanted.map(({ name }, index) => {
+  return wanted.map(({ name, sectorSizeBytes = 512 }, index) => {
     // A reinstall gives a disk another volume.
     const disk =
       byVolume[index] ?? current.find((one) => one.name === name && !byVolume.includes(one))
@@ -51,6 +51,14 @@ export function matchDisks(vm: VirtualMachine, backup: BackupRecord): readonly R
       refusePrecondition(
         `VM "${meta.name}" no longer has the writable disk "${name}" of backup "${backup.meta.name}"`,
         `add a disk of that name, or ${AS_NEW_VM}`,
+      )
+    }
+
+    // The guest would not find its partition table.
+    if ((disk.sectorSizeBytes ?? 512) !== sectorSizeBytes) {
+      refusePrecondition(
+        `disk "${name}" has ${sectorSizeBytes}-byte sectors in backup "${backup.meta.name}", but not in VM "${meta.name}"`,
+        `set the disk's sectorSizeBytes to ${sectorSizeBytes}, or ${AS_NEW_VM}`,
       )
     }
     return { name, volume: volumeOf(disk) }
