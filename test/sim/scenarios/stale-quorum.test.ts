@@ -115,3 +115,28 @@ it.each(['reports once', 'is silent'])(
       expect((await attempt('AttachVolume', { ...ATTACH, node: stale }))?.reason).toBe('in-use')
     }),
 )
+
+it('resends a suspended write of a diskless writer to the replica that missed it', () =>
+  runScenario({}, async (scenario) => {
+    const { createVolume, faults, run, state, wait, world } = scenario
+    await createVolume('v', { replicas: 2 })
+    const { replicas } = state().volumes.get('v')!.status
+    const [a = '', b = '', writer = ''] = replicas.map(({ node }) => node)
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await untilWritten(scenario)
+
+    world.replication.dropPackets(writer, a)
+    await wait(3_000)
+    const repairs = [faults.cutLink(writer, b), faults.cutLink(writer, a)]
+    await wait(1_000)
+    faults.cutLink(a, b)
+    for (const repair of repairs) {
+      repair()
+      await wait(1_000)
+    }
+
+    faults.repair()
+    await wait(1_000)
+    faults.cutLink(writer, b)
+    await untilWritten(scenario)
+  }))

@@ -177,6 +177,15 @@ function finish(group: ReplicaGroup, item: PendingWrite): void {
     item.sent = undefined
     return
   }
+
+  // A diskless primary cannot resync a returning peer, so it resends what was lost with the link.
+  const hasMissed = (peer: Member): boolean =>
+    isUpToDate(peer) && item.sent!.has(peer) && !item.applied.has(peer)
+  if (!primary.volume && reachable.some(hasMissed)) {
+    item.sent = undefined
+    return
+  }
+
   clearDirt([...done], offset)
   item.settle()
 }

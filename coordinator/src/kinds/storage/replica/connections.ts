@@ -87,7 +87,7 @@ export function unsentBytes(replica: Replica, node: string): number {
   return outOfSyncBytes(last, node)
 }
 
-/** Whether a data replica has lost its disk. DRBD still counts its vote, but can compare nothing. */
+/** Whether a data replica has lost its disk. DRBD counts its vote, but can compare nothing. */
 export function hasVoterWithoutDisk(volume: Volume): boolean {
   const copies = dataReplicas(volume)
 
