@@ -38,7 +38,7 @@ const SETUP = [
   'volume create data --size 1GiB --replicas 2 --node n1,n2 --pool fast',
   'volume create db --size 1GiB --replicas 2 --node n1,n2 --pool fast',
   'volume create old --size 1GiB --replicas 2',
-  'bridge create br-vms --node n1',
+  'bridge create br-vms --node n1 --bond bond1=eth1,eth2 --no-wait',
   'placement policy set --file policy.yaml',
   'network create backend --subnet 10.2.0.0/24',
   'snapshot create data-monday --volume data',

@@ -10,7 +10,7 @@ export const revoke = defineVerb({
   description:
     'The node keeps its record and data. It goes Offline, so failover, fencing and replica ' +
     'replacement apply as for any offline node. With encryption in transit, its WireGuard key is ' +
-    'revoked too, which cuts off its replication and overlay traffic. "node enroll" readmits it.',
+    'revoked too, which cuts off its replication and overlay traffic. "node add --agent-only" readmits it.',
   args: { name: argument('name of the node', 'node') },
   flags: mutationFlags,
   examples: ['node revoke n3 --dry-run', 'node revoke n3'],

@@ -88,7 +88,7 @@ export const rescue: Verb = defineVerb({
   summary: 'restart a VM from a temporary rescue disk, with its own disks attached',
   description:
     "The rescue system has the VM's addresses and SSH keys, but not its user data. Use another " +
-    'distribution than the one in the VM. The VM stays in rescue mode until vm unrescue.',
+    'distribution than the one in the VM. The VM stays in rescue mode until vm rescue disable.',
   args: NAME,
   flags: imageFlags,
   examples: [
