@@ -10,7 +10,7 @@ import {
   type World,
 } from '@keelson/coordinator/testing'
 import { NotificationTargetSpec, ScheduleSpec } from '@keelson/shared/api'
-import { scheduleSpecCodec } from '@keelson/shared/codec'
+import { notificationTargetSpecCodec, scheduleSpecCodec } from '@keelson/shared/codec'
 import {
   type HardwareReadings,
   type NetworkSpec,
@@ -88,7 +88,11 @@ function addBackups({ run }: World): void {
     readOnly: false,
   }
   const webhook = NotificationTargetSpec.fromPartial({ url: 'https://hooks.example.com' })
-  run('CreateNotificationTarget', 'ops', { name: 'ops', labels: {}, spec: webhook })
+  run('CreateNotificationTarget', 'ops', {
+    name: 'ops',
+    labels: {},
+    spec: notificationTargetSpecCodec.read(webhook, 'spec'),
+  })
   run('CreateBackupTarget', 'nas', { name: 'nas', labels: {}, spec: target })
   const request = ScheduleSpec.fromPartial({ cron: '@daily', timeZone: 'UTC', target: 'nas' })
   const spec = scheduleSpecCodec.read(request, 'spec')
