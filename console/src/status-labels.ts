@@ -4,9 +4,11 @@ import type {
   GuaranteeCheck,
   NodePhase,
   NodeSummary,
+  Operation,
   OperationPhase,
   VolumePhase,
 } from '@keelson/shared/model'
+import { humanizeName } from './format.ts'
 import { routeHref } from './route.ts'
 
 /** What is well, works on something, should be looked at, is bad, is off, or waits. */
@@ -60,6 +62,12 @@ export const OPERATION_PHASES: Readonly<Record<OperationPhase, StatusLabel>> = {
   Succeeded: ['ok', 'Done'],
   Failed: ['bad', 'Failed'],
   Cancelled: ['off', 'Cancelled'],
+}
+
+/** "Volume resize data". */
+export function taskTitle({ kind, subject }: Operation): string {
+  const title = kind === 'VirtualMachineMove' ? 'VM migration' : humanizeName(kind)
+  return `${title.replace('Virtual machine', 'VM')} ${subject.slice(subject.indexOf('/') + 1)}`
 }
 
 /** How urgently a finding needs attention. */

@@ -24,6 +24,7 @@ const PAGES = [
   'networks/atlas-lan',
   'apps',
   'tenants',
+  'tasks',
   'placement',
   'capacity',
   'plans',

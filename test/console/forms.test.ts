@@ -119,7 +119,7 @@ it('guides the administrator of an empty cluster', async () => {
     Name: 'public',
     Type: 'Flat',
     'Physical network': 'public',
-    Bridge: 'br-public',
+    Bridge: 'bond0',
     CIDR: '192.0.2.0/24',
     Gateway: '192.0.2.1',
     'Share with descendant tenants': true,
@@ -280,6 +280,7 @@ it('creates a router, a security group, and a VM that uses them', async () => {
 
 it('changes a VM on its page', async () => {
   await shows('Running', user.page.locator('main header.title'))
+  await user.showMore()
   await act('Reset')
   expect(await cluster.ok('event list')).toContain('without a shutdown')
   await act('Resize', { Preset: 'Medium' })
@@ -326,7 +327,7 @@ it('snapshots, rolls back, clones and protects a VM', async () => {
 
 it('reaches the actions behind the More button', async () => {
   await user.visit('volumes/web-disk1')
-  await press(user.page.getByRole('button', { name: 'More', exact: true }))
+  await user.showMore()
   await user.audit('volume-actions')
   await act('Protect')
   expect(await specOf('volume', 'shop/web-disk1')).toMatchObject({ deletionProtection: true })
@@ -360,17 +361,24 @@ it('draws a trace on the topology, and follows a change of security groups', asy
   await shows('Reachable')
 })
 
-it('reassigns and releases a floating IP', async () => {
+it('lists the floating IP of a new VM in the CLI, and deletes it', async () => {
+  expect(await cluster.ok('floating-ip list')).toMatch(/web .*192\.0\.2\./)
+  await user.visit('floating-ips')
+  await user.audit('floating-ips')
+  await act('Delete')
+  await shows('None.')
+})
+
+it("reassigns and releases a router's own floating IP", async () => {
   const assigned = async () =>
     (await cluster.show('router', 'shop/edge')).status.floatingAddresses ?? []
+  await cluster.ok('router update shop/edge --floating-ip web')
   const [{ address }] = await assigned()
-  await user.visit('floating-ips')
+
   await act('Reassign', { VM: 'db' })
-  await act('New floating IP', { VM: 'web', Router: 'edge' })
-  await expect.poll(() => row('edge').count()).toBe(2)
-  await user.audit('floating-ips')
-  await act('Release', {}, row('web'))
   expect(await assigned()).toEqual([{ address, virtualMachine: expect.stringMatching(/db$/) }])
+  await act('Release', {}, row('db'))
+  expect(await assigned()).toEqual([])
 })
 
 it.each<[string, string, Input, string | RegExp]>([

@@ -140,7 +140,7 @@ describe('an action', () => {
     await dialog()
       .getByText(/^fresh: 2 × 2 GiB on sim-/)
       .waitFor()
-    await dialog().getByRole('button', { name: 'New volume' }).click()
+    await dialog().getByRole('button', { name: 'Create volume' }).click()
     await dialog().getByRole('link', { name: 'Show it' }).click()
     await page.getByRole('heading', { name: 'fresh', exact: true }).waitFor()
   })

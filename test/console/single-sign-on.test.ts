@@ -71,3 +71,19 @@ it('approves keelson login', async () => {
   })
   expect(await programs.keelson('whoami', '-o', 'name')).toBe('oidc:ada\n')
 })
+
+it('changes the groups in the console, and keeps the client secret', async () => {
+  await using page = await open(`${programs.origin}/#/tokens`)
+  await press(page, 'Continue with single sign-on')
+  await authenticate(page, 'ada')
+
+  await press(page, 'Configure…')
+  await press(page, 'Add group')
+  await page.getByLabel('Group', { exact: true }).last().fill('auditors')
+  await press(page, 'Save')
+  await press(page, 'Close')
+
+  const shown = JSON.parse(await programs.keelson('cluster', 'oidc', 'show', '-o', 'json'))
+  expect(shown.hasClientSecret).toBe(true)
+  expect(shown.settings.groups).toMatchObject([{ name: 'ops' }, { name: 'auditors' }])
+})

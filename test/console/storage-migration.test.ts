@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../manifests/cluster.ts'
 import { startBrowser } from './browser.ts'
-import { press } from './keyboard.ts'
 import { signIn, visibleText } from './user.ts'
 
 it('moves a disk to another pool, and then with its VM to another node', async () => {
@@ -39,8 +38,8 @@ it('moves a disk to another pool, and then with its VM to another node', async (
   }
 
   await admin.visit('volumes/data')
-  await press(admin.page.getByRole('button', { name: 'More', exact: true }).first())
-  await admin.open('Change storage', { Pool: 'fast' })
+  await admin.showMore()
+  await admin.open('Change storage', { Pool: 'fast', Nodes: 'sim-a-01' })
   await expect.poll(() => visibleText(admin.dialog)).toMatch(/stay in their pool.*: saved/)
   await admin.audit('change-storage')
   await admin.fill({ 'Leave snapshots in the old pool, and delete scheduled ones': true })

@@ -19,6 +19,7 @@ it('shows the reason and disables actions, until the tenant is resumed', async (
   const main = user.page.getByRole('main')
   const deletion = main.getByRole('button', { name: 'Delete…' }).first()
   await user.visit('machines/web')
+  await user.showMore()
 
   await cluster.ok('tenant suspend shop --reason unpaid --stop-vms')
   await main.getByText('This VM cannot run').waitFor()

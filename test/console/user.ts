@@ -18,6 +18,8 @@ export interface User {
   readonly errors: readonly string[]
   visit(address: string): Promise<void>
   section(title: string): Locator
+  /** Expands the first More button of the page. */
+  showMore(): Promise<void>
   /** Opens the form of an action, and fills it in. */
   open(action: string, input?: Input, within?: Locator): Promise<void>
   fill(input: Input, within?: Locator): Promise<void>
@@ -31,6 +33,10 @@ export interface User {
   audit(name: string): Promise<void>
 }
 
+/** The screen of a common phone. */
+export const PHONE = { width: 390, height: 844 }
+const DESKTOP = { width: 1440, height: 1000 }
+
 const AXE = readFileSync(new URL(import.meta.resolve('axe-core')), 'utf8')
 const VIOLATIONS = `axe.run(document.querySelector('dialog') ?? 'main', { resultTypes: ['violations'] })
   .then(({ violations }) => violations.map(({ id, nodes }) => id + ' at ' + nodes[0].html))`
@@ -38,7 +44,7 @@ const VIOLATIONS = `axe.run(document.querySelector('dialog') ?? 'main', { result
 /** Signs in on the sign-in page. */
 export async function signIn(browser: Browser, url: string, token: string): Promise<User> {
   const page = await (
-    await newVisitor(browser, { viewport: { width: 1440, height: 1000 }, reducedMotion: 'reduce' })
+    await newVisitor(browser, { viewport: DESKTOP, reducedMotion: 'reduce' })
   ).newPage()
   const errors: string[] = []
   page.on('pageerror', (error) => errors.push(String(error)))
@@ -60,6 +66,7 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
       await answered(page)
     },
     section: (title) => page.locator(`section:has(> header > h2:text-is("${title}"))`),
+    showMore: () => press(page.getByRole('button', { name: 'More', exact: true }).first()),
     async open(action, input = {}, within = page.locator('main')) {
       await press(within.locator(`button:text-is("${action}…")`).first())
       await user.fill(input)
@@ -93,8 +100,14 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
       for (const colorScheme of directory ? (['dark', 'light'] as const) : (['light'] as const)) {
         await page.emulateMedia({ colorScheme })
         expect.soft(await page.evaluate(VIOLATIONS), name).toEqual([])
-        if (directory)
-          await page.screenshot({ path: join(directory, `${name}-${colorScheme}.png`) })
+        if (!directory) continue
+
+        for (const size of [PHONE, DESKTOP]) {
+          await page.setViewportSize(size)
+          await page.screenshot({
+            path: join(directory, `${name}-${colorScheme}-${size.width}.png`),
+          })
+        }
       }
     },
   }

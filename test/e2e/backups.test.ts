@@ -1,4 +1,4 @@
-/** A volume's backup with the real programs and restic. */
+/** Backups and restores with the real programs and restic. */
 import { randomBytes } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -34,4 +34,31 @@ it('survives a killed coordinator, and restores from the target and its key alon
   await ask(`${connect} --key-file ${key} --read-only`)
   const { volume } = await ask('backup restore --all')
   expect(data.equals(await readFile(volume.status.replicas[0].devicePath))).toBe(true)
+})
+
+it('overwrites the grown disk of a stopped VM, and its snapshot undoes that', async () => {
+  await using cluster = await startEndToEnd()
+  const ask = askerOf((...args) => cluster.keelson(...args, '--timeout', '4m'))
+  const path = (name: string): string => join(cluster.directory, name)
+  const device = async (): Promise<string> =>
+    (await ask('volume show data')).volume.status.replicas[0].devicePath
+
+  const pool = await poolDirectory(cluster, 'pool')
+  await ask(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`)
+  await ask(`backup-target create nas --location ${path('nas')} --save-key ${path('key')}`)
+  await ask('volume create data --size 4MiB')
+  await ask('vm create web --cpu 1 --memory 128MiB --volume data --halted')
+
+  const [monday, tuesday] = [randomBytes(2 ** 20), randomBytes(8 * 2 ** 20)]
+  await writeFile(await device(), monday, { flag: 'r+', flush: true })
+  await ask('backup create monday --vm web')
+  await ask('volume resize data --size 8MiB')
+  await writeFile(await device(), tuesday, { flag: 'r+', flush: true })
+
+  await ask('backup restore monday --in-place')
+  const withZeros = Buffer.concat([monday], tuesday.length)
+  expect(withZeros.equals(await readFile(await device()))).toBe(true)
+
+  await ask('vm rollback web web-before-restore')
+  expect(tuesday.equals(await readFile(await device()))).toBe(true)
 })

@@ -67,6 +67,26 @@ it('cuts the power of an online node only with --force', async () => {
   expect(existsSync(path('bmc/off'))).toBe(false)
 })
 
+it('switches the power from the web console', async () => {
+  await using browser = await startBrowser()
+  const page = await (await newVisitor(browser)).newPage()
+  const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
+  await page.goto(await linkFor(path('config.yaml')))
+  await answered(page)
+  await page.goto(new URL(`/#/hosts/${NODE}`, page.url()).href)
+
+  await click('Power off…')
+  await page.getByLabel('Force', { exact: true }).check()
+  await page.locator('.confirm input').fill(NODE)
+  expect(existsSync(path('bmc/off'))).toBe(false)
+  await click('Power off')
+  await click('Close')
+  expect(existsSync(path('bmc/off'))).toBe(true)
+
+  for (const name of ['Power on…', 'Power on', 'Close']) await click(name)
+  expect(existsSync(path('bmc/off'))).toBe(false)
+})
+
 it('drops the fencer when its token is revoked', async () => {
   await keelson(`cluster token delete ${tokenId}`)
   await untilMetric('fencer_sessions 0')

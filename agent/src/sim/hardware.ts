@@ -77,7 +77,7 @@ export function simulateHardware(
   }
   const sections = SECTION_NAMES.map((name) => sectionOf(name, facts, createdAt))
   const readings = (now: number, bootedAt: number) => ({
-    ...inventMetrics(node, shape, memoryBytes, now, bootedAt),
+    ...inventMetrics(node, shape, facts.nics, memoryBytes, now, bootedAt),
     disks: simulateDiskMetrics(facts.disks, now),
   })
   return {
@@ -251,6 +251,7 @@ function inventOs(node: string, rng: Rng): OsFacts {
 function inventMetrics(
   node: string,
   shape: ServerModel,
+  nics: FactsBySection['nics'],
   totalBytes: number,
   now: number,
   bootedAt: number,
@@ -259,13 +260,27 @@ function inventMetrics(
   const phase = createHash('sha256').update(node).digest().readUInt8(1)
   const load = threadsOf(shape) * (0.2 + 0.1 * Math.sin(now / 600_000 + phase))
   const rounded = Math.round(load * 100) / 100
+
+  // The counters follow the integral of that wave.
+  const busyUntil = (at: number): number => at / 5_000 - 60 * Math.cos(at / 600_000 + phase)
+  const cpuBusySeconds = Math.max(0, busyUntil(now) - busyUntil(bootedAt))
+  const links = nics.links
+    .filter(({ kind }) => kind === 'PHYSICAL')
+    .map(({ name }) => ({
+      name,
+      carrierChanges: 1,
+      receivedBytes: Math.round(cpuBusySeconds * 60e6),
+      sentBytes: Math.round(cpuBusySeconds * 90e6),
+    }))
+
   return {
     node,
     collectedAt: now,
     memory: { totalBytes, availableBytes: Math.floor(totalBytes * 0.8) },
-    load: { oneMinute: rounded, fiveMinutes: rounded, fifteenMinutes: rounded },
+    load: { oneMinute: rounded, fiveMinutes: rounded, fifteenMinutes: rounded, cpuBusySeconds },
     uptimeSeconds: Math.floor((now - bootedAt) / 1_000),
     clock: { synchronized: true, offsetUs: 0 },
     ...NO_METRICS,
+    links,
   }
 }

@@ -42,6 +42,8 @@ export interface Action<Row extends Named> {
   readonly method: string
   /** Data is gone after it: the user has to say so. */
   readonly loses?: true
+  /** Set apart like an action that loses data, but needs no typed confirmation. */
+  readonly isDestructive?: true
   /** What Kubernetes manages is changed there instead. */
   readonly isElsewhere?: true
   /** Only for one thing at a time. */
@@ -70,4 +72,9 @@ export interface Outcome<Row> {
   readonly words: string
   /** What helps. */
   readonly lines: readonly string[]
+}
+
+/** Whether the action's buttons are marked as dangerous. */
+export function isDestructive<Row extends Named>(action: Action<Row>): boolean {
+  return Boolean(action.loses ?? action.isDestructive)
 }

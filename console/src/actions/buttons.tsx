@@ -4,7 +4,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { toast } from '../components/index.ts'
 import { useIdentity, whyForbidden } from '../data/index.ts'
-import type { Action, Managed } from './action.ts'
+import { type Action, isDestructive, type Managed } from './action.ts'
 import { openAction } from './open.tsx'
 
 /** The others are behind the More button. */
@@ -41,13 +41,14 @@ export function ActionButtons<Row extends Managed>({
     else toast(hindrance)
   }
   const offered = actions.filter(({ appliesTo }) => !appliesTo || rows.some(appliesTo))
+  const others = offered.slice(shown)
   const buttonOf = (action: Action<Row>): JSX.Element => {
     const hindrance = hindranceOf(action)
     return (
       <button
         key={action.title}
         type="button"
-        class={`button ${small ? 'small' : ''}`}
+        class={`button ${small ? 'small' : ''} ${isDestructive(action) ? 'destructive' : ''}`}
         aria-disabled={hindrance !== undefined}
         title={hindrance}
         onClick={() => take(action)}
@@ -59,7 +60,7 @@ export function ActionButtons<Row extends Managed>({
   return (
     <div class="actions">
       {offered.slice(0, shown).map(buttonOf)}
-      {offered.length > shown && (
+      {others.length > 0 && (
         <button
           type="button"
           class={`button ${small ? 'small' : ''}`}
@@ -69,7 +70,12 @@ export function ActionButtons<Row extends Managed>({
           {isExpanded ? 'Fewer' : 'More'}
         </button>
       )}
-      {isExpanded && offered.slice(shown).map(buttonOf)}
+      {isExpanded && others.length > 0 && (
+        <div class="more-actions">
+          <div class="actions">{others.filter((one) => !isDestructive(one)).map(buttonOf)}</div>
+          <div class="actions">{others.filter(isDestructive).map(buttonOf)}</div>
+        </div>
+      )}
     </div>
   )
 }

@@ -5,7 +5,7 @@ import { type Named, refetchQueries } from '../data/index.ts'
 import { countWithNoun, percent } from '../format.ts'
 import { Fields } from '../forms/index.ts'
 import { subjectHref } from '../status-labels.ts'
-import type { Action, Managed, Outcome } from './action.ts'
+import { type Action, isDestructive, type Managed, type Outcome } from './action.ts'
 import { useFormState } from './form-state.ts'
 import { runAll } from './outcomes.ts'
 
@@ -141,7 +141,7 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
           {!done && (
             <button
               type="submit"
-              class={`button main ${action.loses ? 'loses' : ''}`}
+              class={`button main ${isDestructive(action) ? 'loses' : ''}`}
               aria-disabled={hindrance !== undefined || isDoing}
               title={hindrance}
             >
@@ -168,8 +168,10 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
   )
 }
 
-const buttonOf = (title: string, possible: number, all: number, noun: string) =>
-  all === 1 || possible === 0 ? title : `${title} ${countWithNoun(possible, noun)}`
+function buttonOf(title: string, possible: number, all: number, noun: string): string {
+  if (all > 1 && possible > 0) return `${title} ${countWithNoun(possible, noun)}`
+  return title.replace(/^New /, 'Create ').replace(/^(Edit|Configure)\b/, 'Save')
+}
 
 function focusField(name: string): void {
   const field = document.querySelector(`[data-field="form-${CSS.escape(name)}"]`)

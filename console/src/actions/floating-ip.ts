@@ -1,14 +1,10 @@
-/**
- * Defines the dialogs that assign, reassign and release floating IPs, which are stored in their
- * router's spec.
- */
+/** Defines the dialogs that reassign and release the floating IPs in a router's own spec. */
 import { type FloatingAddress, localName, type Router } from '@keelson/shared/model'
 import { callApi, getRouter, updateRouter } from '@keelson/shared/web'
 import {
   cli,
   type Field,
   optionOf,
-  TENANT_FIELD,
   type UseOptions,
   useRouters,
   useVmOptions,
@@ -23,7 +19,7 @@ export interface FloatingIp extends Managed, FloatingAddress {
 }
 
 /** Adds or removes a floating IP, or does both to reassign it. */
-export interface FloatingIpChange {
+interface FloatingIpChange {
   readonly router: string
   readonly add?: FloatingAddress
   readonly remove?: FloatingAddress
@@ -54,7 +50,7 @@ async function plan({ add, remove, router: name }: FloatingIpChange) {
 }
 
 /** Applies a change and describes its result. */
-export async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Promise<string> {
+async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Promise<string> {
   const { router } = await retryOnConflict(async () =>
     callApi(updateRouter, { ...(await plan(change)), dryRun }),
   )
@@ -67,7 +63,7 @@ export async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean
 }
 
 /** The CLI command for a change. It lists all floating IPs that the router keeps. */
-export async function floatingIpCommand(change: FloatingIpChange): Promise<string> {
+async function floatingIpCommand(change: FloatingIpChange): Promise<string> {
   const { name, spec } = await plan(change)
   const all = spec.exit.floatingAddresses.map(({ address, virtualMachine }) =>
     address ? `${virtualMachine}=${address}` : virtualMachine,
@@ -91,34 +87,6 @@ const VM_FIELD: Field = {
   kind: 'choice',
   required: true,
   useOptions: useVmOptions,
-}
-
-/** Assigns a floating IP to a VM. */
-export const CREATE_FLOATING_IP: Action<Managed> = {
-  title: 'New floating IP',
-  done: 'assigned',
-  fieldsOf: () => [
-    TENANT_FIELD,
-    VM_FIELD,
-    {
-      name: 'router',
-      label: 'Router',
-      kind: 'choice',
-      required: true,
-      useOptions: useGatewayOptions,
-    },
-    {
-      name: 'address',
-      label: 'Address',
-      kind: 'text',
-      placeholder: 'Next free address',
-      errorPattern: /\.address:/,
-    },
-  ],
-  ...changing((_, { address = '', router = '', vm = '' }) => ({
-    router,
-    add: { virtualMachine: vm, address },
-  })),
 }
 
 /** Actions on assigned floating IPs. */

@@ -1,9 +1,16 @@
 /**
- * Defines the dialogs that cordon a node, put it in maintenance or confirm that it is off, and
- * selects those that apply in its state.
+ * Defines the dialogs that cordon a node, put it in maintenance, confirm that it is off or delete
+ * it, and selects those that apply in its state.
  */
 import type { Node } from '@keelson/shared/model'
-import { callApi, confirmNodeOff, drainNode, restoreNode, updateNode } from '@keelson/shared/web'
+import {
+  callApi,
+  confirmNodeOff,
+  deleteNode,
+  drainNode,
+  restoreNode,
+  updateNode,
+} from '@keelson/shared/web'
 import { countWithNoun, formatDateTime } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
@@ -89,12 +96,49 @@ const CONFIRM_OFF: Action<Node> = {
   },
 }
 
+const DELETE: Action<Node> = {
+  title: 'Delete',
+  done: 'is deleted',
+  method: 'DeleteNode',
+  loses: true,
+  isForOne: true,
+  appliesTo: ({ status }) => status.phase !== 'Online',
+  fieldsOf: () => [
+    {
+      name: 'lost',
+      label: 'The node is permanently lost',
+      kind: 'flag',
+      hint: 'Also deletes its pools and replicas, which are rebuilt on other nodes.',
+    },
+    {
+      name: 'accept',
+      label: 'Accept data loss',
+      kind: 'flag',
+      hint: 'Gives up the data that only this node has.',
+      when: ({ lost }) => Boolean(lost),
+    },
+  ],
+  commandOf: ({ meta }, { accept, lost }) =>
+    cli('node delete', [meta.name], { lost: Boolean(lost), 'accept-data-loss': Boolean(accept) }),
+  async run({ meta: { name, uid } }, { accept, lost }, dryRun) {
+    const { degradedVolumes, lostVolumes } = await callApi(deleteNode, {
+      name,
+      lost: Boolean(lost),
+      acceptDataLoss: Boolean(accept),
+      expectedUid: uid,
+      dryRun,
+    })
+    return `leaves ${countWithNoun(degradedVolumes.length, 'volume')} degraded; lost volumes: ${lostVolumes.join(', ') || 'none'}`
+  },
+}
+
 /** The actions of the node table. */
 export const NODE_ACTIONS: readonly Action<Node>[] = [
   CORDON,
   UNCORDON,
   START_MAINTENANCE,
   END_MAINTENANCE,
+  DELETE,
 ]
 
 /** The actions that currently apply to a node. */

@@ -27,7 +27,8 @@ export const poolRequest = (id: string): { readonly node: string; readonly name:
   name: localName(id),
 })
 
-const useFreeDisks: UseOptions = ({ node }) =>
+/** The empty disks of the form's node. */
+export const useFreeDisks: UseOptions = ({ node }) =>
   useQuery(listDisks, node ? { node } : undefined, { on: ['inventory', 'pool'] })
     .value?.disks.filter(({ disk, pool }) => disk.usage === 'FREE' && pool === '')
     .map(({ disk }) =>
@@ -167,8 +168,37 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     },
   },
   {
+    title: 'Delete lost pool',
+    done: 'is deleted',
+    method: 'DeleteStoragePool',
+    loses: true,
+    isForOne: true,
+    appliesTo: ({ status }) => status.phase === 'Failed',
+    fieldsOf: () => [
+      {
+        name: 'accept',
+        label: 'Accept data loss',
+        kind: 'flag',
+        hint: 'Gives up the volumes whose only replica is in this pool.',
+      },
+    ],
+    commandOf: ({ meta }, { accept }) =>
+      cli('pool delete', [meta.name], { lost: true, 'accept-data-loss': Boolean(accept) }),
+    async run({ meta }, { accept }, dryRun) {
+      await callApi(deleteStoragePool, {
+        ...poolRequest(meta.name),
+        lost: true,
+        acceptDataLoss: Boolean(accept),
+        expectedUid: meta.uid,
+        dryRun,
+      })
+      return 'is given up with its replicas and snapshots; replicated volumes are rebuilt elsewhere'
+    },
+  },
+  {
     title: 'Delete',
     done: 'is deleted',
+    isDestructive: true,
     method: 'DeleteStoragePool',
     commandOf: ({ meta }) => cli('pool delete', [meta.name]),
     async run({ meta }, _, dryRun) {

@@ -1,12 +1,12 @@
 /** Form fields for a tenant's quota. */
-import { parseSize, type TenantResources } from '@keelson/shared/model'
+import { parseSizeInput, type TenantResources } from '@keelson/shared/model'
 import type { Field, Values } from './action.ts'
 
 const hint = "Leave empty to share the parent's quota."
 const GIB = 2 ** 30
 const sizeOf = (sizeBytes: number | undefined) => {
   if (sizeBytes === undefined) return ''
-  return sizeBytes % GIB === 0 ? `${sizeBytes / GIB}GiB` : `${sizeBytes}`
+  return sizeBytes % GIB === 0 ? `${sizeBytes / GIB}GiB` : `${sizeBytes}B`
 }
 
 /** A field for each amount that most tenants have. */
@@ -43,8 +43,8 @@ export function applyFormToQuota(
   return {
     ...rest,
     ...(cpus.trim() && { cpuMillis: parseCount(cpus) * 1000 }),
-    ...(memory.trim() && { memoryBytes: parseSize(memory) }),
-    ...(storage.trim() && { storageBytes: parseSize(storage) }),
+    ...(memory.trim() && { memoryBytes: parseSizeInput(memory, 'capacity') }),
+    ...(storage.trim() && { storageBytes: parseSizeInput(storage, 'capacity') }),
     ...(machines.trim() && { virtualMachines: parseCount(machines) }),
   }
 }

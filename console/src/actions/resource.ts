@@ -107,6 +107,7 @@ export function deleteAction<Row extends Managed>(
   return {
     title: 'Delete',
     done: 'is deleted',
+    isDestructive: true,
     method: methodName(method),
     commandOf: ({ meta }) => cli(`${command} delete`, [meta.name]),
     async run(row, _, dryRun) {

@@ -1,12 +1,6 @@
 /** The form that creates a VM with its disks, interfaces and floating IP. */
 import { qualifiedName } from '@keelson/shared/model'
-import {
-  callApi,
-  createVirtualMachine,
-  getImage,
-  getRouter,
-  getVmDefaults,
-} from '@keelson/shared/web'
+import { callApi, createVirtualMachine, getImage, getVmDefaults } from '@keelson/shared/web'
 import {
   applyCommand,
   cli,
@@ -22,18 +16,14 @@ import {
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { importCatalogImage, useBootImageOptions } from './catalog-image.ts'
-import {
-  changeFloatingIp,
-  type FloatingIpChange,
-  floatingIpCommand,
-  useGatewayOptions,
-} from './floating-ip.ts'
+import { useGatewayOptions } from './floating-ip.ts'
 import { parseLabels, withMembership } from './label-changes.ts'
 import { LABELS_FIELD } from './labels.ts'
 import { GROUPS_FIELD } from './security-group.ts'
 import { PUBLIC_KEYS_FIELD, useSavedKeyOptions } from './ssh-key.ts'
 import { DefaultsAndQuota } from './vm-defaults.tsx'
 import { computeFields, computeOf, STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
+import { assignFloatingIp, assignFloatingIpCommand } from './vm-floating-ip.ts'
 
 const MIB = 2 ** 20
 /** For an empty boot disk, on a cluster whose default is the image's size. */
@@ -130,8 +120,8 @@ const FIELDS: readonly Field[] = [
     kind: 'choice',
     placeholder: 'None',
     useOptions: useGatewayOptions,
-    hint: 'From a router with an external network.',
-    errorPattern: /^router /,
+    hint: "Reserved under the VM's name.",
+    errorPattern: /^(router|floating IP) /,
   },
   {
     heading: 'cloud-init',
@@ -254,18 +244,6 @@ async function requestOf(values: Values) {
   }
 }
 
-const floatingIpOf = ({ name = '', router = '', tenant }: Values): FloatingIpChange => ({
-  router,
-  add: { virtualMachine: qualifiedName(tenant, name), address: '' },
-})
-
-/** The router's own dry run needs the VM to exist. */
-async function checkRouter({ networks, router: name = '' }: Values): Promise<void> {
-  const routed = (await callApi(getRouter, { name })).router?.spec.networks ?? []
-  if (!linesOf(networks).some((network) => routed.includes(network)))
-    throw new Error(`router ${name} needs the VM on one of its networks: ${routed.join(', ')}`)
-}
-
 /** Creates a VM. */
 export const CREATE_VM: Action<Managed> = {
   title: 'New VM',
@@ -275,18 +253,19 @@ export const CREATE_VM: Action<Managed> = {
   note: DefaultsAndQuota,
   makes: ({ name = '', tenant }) => `vm/${qualifiedName(tenant, name)}`,
   fieldsOf: () => FIELDS,
-  async commandOf(_, values) {
-    const { spec, ...meta } = await requestOf(await withDefaults(values))
+  async commandOf(_, given) {
+    const values = await withDefaults(given)
+    const { spec, ...meta } = await requestOf(values)
     return [
       ...(needsImport(values) ? [cli('image create', [values.catalog!])] : []),
       applyCommand('VirtualMachine', meta, spec),
-      ...(values.router ? [await floatingIpCommand(floatingIpOf(values))] : []),
+      ...(values.router ? [await assignFloatingIpCommand(values)] : []),
     ].join('\n')
   },
   async run(_, given, dryRun, { signal }) {
     const values = await withDefaults(given)
     const { catalog = '', name, router } = values
-    if (router) await checkRouter(values)
+    if (router) await assignFloatingIp(values, true)
     if (needsImport(values)) {
       if (dryRun) return `${name}: is checked and placed after ${catalog} has been downloaded`
       await importCatalogImage(catalog, signal)
@@ -305,7 +284,7 @@ export const CREATE_VM: Action<Managed> = {
       .join('; ')
     if (!router || dryRun) return summary
     try {
-      return `${summary}; ${await changeFloatingIp(floatingIpOf(values), false)}`
+      return `${summary}; ${await assignFloatingIp(values, false)} reaches ${name}`
     } catch (cause) {
       throw new Error(
         `VM ${name} was created, but without a floating IP: ${(cause as Error).message}`,

@@ -1,4 +1,4 @@
-/** Actions that change a VM's size, disks and interfaces. */
+/** Actions that change a VM's description, size, disks and interfaces. */
 import { checkName, type VirtualMachine, type VirtualMachineInterface } from '@keelson/shared/model'
 import { callApi, callApiJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
 import {
@@ -22,6 +22,8 @@ interface Device {
 
 /** A spec in proto3 JSON, so that fields without a form are sent back unchanged. */
 interface SpecJson {
+  readonly displayName?: string
+  readonly description?: string
   readonly compute?: object
   readonly disks?: readonly Device[]
   readonly interfaces?: readonly Device[]
@@ -90,6 +92,28 @@ export function deviceNameField(prefix: string, devices: readonly Device[] = [])
     },
   }
 }
+
+/** Changes the display name and the description. */
+export const DESCRIBE_VM: Action<VirtualMachine> = specAction({
+  title: 'Edit description',
+  fieldsOf: ([vm]) => [
+    {
+      name: 'displayName',
+      label: 'Display name',
+      kind: 'text',
+      initial: vm?.spec.displayName ?? '',
+      hint: 'Shown beside the name, which does not change.',
+    },
+    {
+      name: 'description',
+      label: 'Description',
+      kind: 'data',
+      initial: vm?.spec.description ?? '',
+    },
+  ],
+  patch: (_, { description = '', displayName = '' }) => ({ displayName, description }),
+  describe: () => 'gets this display name and description',
+})
 
 /** Changes the vCPUs and memory. */
 export const RESIZE_VM: Action<VirtualMachine> = specAction({

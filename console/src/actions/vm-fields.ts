@@ -1,5 +1,5 @@
 /** Fields that several VM and volume forms share. */
-import { parseSize } from '@keelson/shared/model'
+import { parseMemory, parseSizeInput } from '@keelson/shared/model'
 import { type Field, type Option, useClassOptions, type Values } from '../forms/index.ts'
 
 const preset = (name: string, cpus: number, memoryGib: number): Option => ({
@@ -45,6 +45,7 @@ export function computeFields(cpus: string, memory: string): readonly Field[] {
       kind: 'size',
       required: true,
       initial: memory,
+      validate: parseMemory,
       sets,
       errorPattern: /\.memory_bytes|quota.*memory|memory.*quota/i,
     },
@@ -54,7 +55,7 @@ export function computeFields(cpus: string, memory: string): readonly Field[] {
 /** The part of a VM's spec that `computeFields` sets. */
 export const computeOf = ({ cpus, memory = '' }: Values): object => ({
   vcpus: Number(cpus),
-  memoryBytes: parseSize(memory),
+  memoryBytes: parseMemory(memory),
 })
 
 /** Where new volumes are stored. */
@@ -79,7 +80,7 @@ export const STORAGE_FIELDS: readonly Field[] = [
 
 /** The spec of a new volume, stored as `STORAGE_FIELDS` say. */
 export const volumeSpecOf = (values: Values, size = ''): object => ({
-  ...(size && { sizeBytes: parseSize(size) }),
+  ...(size && { sizeBytes: parseSizeInput(size, 'volume') }),
   ...(values.class
     ? { storageClass: values.class }
     : values.replicas && { replicas: Number(values.replicas) }),

@@ -21,6 +21,7 @@ function powerAction(
     done: 'requested',
     appliesTo: ({ status }) => status.phase !== (action === 'Start' ? 'Running' : 'Stopped'),
     method: 'PowerVirtualMachine',
+    ...(force && { isDestructive: true }),
     ...(runPolicy && { isElsewhere: true }),
     commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name], { force }),
     async run({ meta: { name } }, _, dryRun) {

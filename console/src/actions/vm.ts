@@ -15,14 +15,14 @@ import type { Action } from './action.ts'
 import { withDeletedSnapshots } from './deletions.ts'
 import { labelsAction } from './labels.ts'
 import { protectionActions } from './protection.ts'
-import { RESIZE_VM } from './vm-edit.ts'
+import { DESCRIBE_VM, RESIZE_VM } from './vm-edit.ts'
 import { HARD_POWER_ACTIONS, POWER_ACTIONS } from './vm-power.ts'
 import { REPAIR_ACTIONS } from './vm-repair.ts'
 import { CLONE_VM } from './vm-snapshot.ts'
 
 const POLICIES: readonly RunPolicy[] = ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once']
 
-/** All of them. */
+/** All of them, the most common first. */
 export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
   ...POWER_ACTIONS,
   {
@@ -67,9 +67,10 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
   },
   RESIZE_VM,
   CLONE_VM,
+  DESCRIBE_VM,
+  labelsAction('vm'),
   ...HARD_POWER_ACTIONS,
   ...REPAIR_ACTIONS,
-  labelsAction('vm'),
   {
     title: 'Set run policy',
     done: 'has its new run policy',

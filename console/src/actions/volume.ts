@@ -25,7 +25,7 @@ import {
   verifyVolume,
 } from '@keelson/shared/web'
 import { bytes, countWithNoun } from '../format.ts'
-import { cli, useClassOptions } from '../forms/index.ts'
+import { cli, listOf, useClassOptions } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
 import { withDeletedSnapshots } from './deletions.ts'
 import { IMAGE_FROM_VOLUME } from './image.ts'
@@ -118,9 +118,10 @@ const migrate: Action<Volume> = {
   title: 'Change storage',
   done: 'is being migrated',
   method: 'MigrateVolume',
-  commandOf: ({ meta }, { encrypted, leave, pool, replicas, storageClass }) =>
+  commandOf: ({ meta }, { encrypted, leave, nodes, pool, replicas, storageClass }) =>
     cli('volume migrate', [meta.name], {
       class: storageClass,
+      node: listOf(nodes),
       pool,
       replicas,
       encrypted: encrypted === 'yes',
@@ -146,6 +147,12 @@ const migrate: Action<Volume> = {
       kind: 'number',
       hint: 'Leave empty to keep the count, or to follow a new class.',
     },
+    {
+      name: 'nodes',
+      label: 'Nodes',
+      kind: 'text',
+      hint: 'One for each replica, such as n1, n2. Leave empty to prefer the current nodes.',
+    },
     { name: 'encrypted', label: 'Use only encrypted pools', kind: 'flag' },
     {
       name: 'leave',
@@ -153,11 +160,12 @@ const migrate: Action<Volume> = {
       kind: 'flag',
     },
   ],
-  async run({ meta }, { encrypted, leave, pool = '', replicas, storageClass = '' }, dryRun) {
+  async run({ meta }, { encrypted, leave, nodes, pool = '', replicas, storageClass = '' }, dryRun) {
     const request = {
       volume: meta.name,
       storageClass,
       pool,
+      nodes: listOf(nodes),
       replicas: Number(replicas ?? 0),
       encrypted: encrypted === 'yes',
       leaveSnapshots: leave === 'yes',

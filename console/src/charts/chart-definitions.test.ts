@@ -54,6 +54,20 @@ it('has the readings of volumes, pools and machines', () => {
     'Running: yes',
     'CPUs busy: 0.7',
     'Read from disks: 3 MiB/s',
-    'CPUs allocated: 1.5',
+  ])
+})
+
+it("derives a node's CPU usage and physical traffic, and skips a reboot", () => {
+  const charts = selectCharts({ kind: 'node', name: 'a', links: ['eno1', 'eno2'] }, [
+    series('uptimeSeconds', 1_000, 1_060, 20, 50),
+    series('load.cpuBusySeconds', 100, 115, 5, 20),
+    series('links[eno1].sentBytes', 6_000, 12_000, 0, 300),
+    series('links[eno2].sentBytes', 0, 600, 0, 0),
+    series('links[bond0].sentBytes', 6_000, 12_600, 0, 300),
+  ])
+
+  expect(charts.map(({ points, title }) => [title, points.map(({ value }) => value)])).toEqual([
+    ['CPU usage', [0.25, 0.5]],
+    ['Network sent', [110, 10]],
   ])
 })

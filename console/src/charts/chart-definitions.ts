@@ -1,6 +1,7 @@
 /** Selects the metrics to chart, with their titles and units. */
 import type { ReadingPoint, ReadingSeries } from '@keelson/shared/model'
 import { bytes, percent, roundedNumber, watts } from '../format.ts'
+import { summedRate } from './rates.ts'
 
 /** One chart. */
 export interface ChartDefinition {
@@ -9,6 +10,8 @@ export interface ChartDefinition {
   readonly write: (value: number) => string
   /** Whether zero belongs on the axis. */
   readonly fromZero: boolean
+  /** Bytes get ticks at powers of two, which are round in GiB. */
+  readonly isBinary?: boolean
 }
 
 /** A resource that has metrics. */
@@ -16,6 +19,8 @@ export interface ChartSubject {
   readonly kind: 'node' | 'pool' | 'volume' | 'vm'
   /** The resource's name; "node/name" for a pool. */
   readonly name: string
+  /** A node's physical interfaces. Bonds, VLANs and bridges would count the same traffic again. */
+  readonly links?: readonly string[]
 }
 
 const rate = (value: number) => `${bytes(value)}/s`
@@ -23,19 +28,24 @@ const celsius = (value: number) => `${Math.round(value)} °C`
 
 /** The charts, most used first. A metric without data has none. */
 export function selectCharts(
-  { kind, name: subject }: ChartSubject,
+  subject: ChartSubject,
   series: readonly ReadingSeries[],
 ): readonly ChartDefinition[] {
   const pointsOf: PointsOf = (isWanted) =>
     series.filter(({ name }) => isWanted(name)).map(({ points }) => points)
-  return KINDS[kind](pointsOf, subject).filter(({ points }) => points.length > 0)
+  return KINDS[subject.kind](pointsOf, subject)
+    .filter(({ points }) => points.length > 0)
+    .map((chart) => ({ ...chart, isBinary: chart.write === bytes || chart.write === rate }))
 }
 
 /** Points of each series with a name that is wanted. */
 type PointsOf = (isWanted: (name: string) => boolean) => readonly (readonly ReadingPoint[])[]
 
 const KINDS: Readonly<
-  Record<ChartSubject['kind'], (pointsOf: PointsOf, name: string) => readonly ChartDefinition[]>
+  Record<
+    ChartSubject['kind'],
+    (pointsOf: PointsOf, subject: ChartSubject) => readonly ChartDefinition[]
+  >
 > = {
   node: ofNode,
   pool: ofPool,
@@ -50,10 +60,6 @@ const KINDS: Readonly<
     amount(pointsOf, 'Written to disks', 'disks.writtenBytesPerSecond', rate),
     amount(pointsOf, 'Received', 'networks.receivedBytesPerSecond', rate),
     amount(pointsOf, 'Sent', 'networks.sentBytesPerSecond', rate),
-    amount(pointsOf, 'CPUs allocated', 'reserved.cpuMillis', (value) =>
-      roundedNumber(value / 1_000),
-    ),
-    amount(pointsOf, 'Memory allocated', 'reserved.memoryBytes', bytes),
   ],
 }
 
@@ -67,7 +73,7 @@ function amount(
   return { fromZero: true, points: pointsOf((name) => name === reading)[0] ?? [], title, write }
 }
 
-function ofPool(pointsOf: PointsOf, name: string): readonly ChartDefinition[] {
+function ofPool(pointsOf: PointsOf, { name }: ChartSubject): readonly ChartDefinition[] {
   const pool = name.split('/').at(-1)
   const free = amount(pointsOf, `Written in ${pool}`, 'freeBytes', bytes)
   const total = pointsOf((reading) => reading === 'totalBytes')[0]?.at(-1)?.value ?? 0
@@ -77,11 +83,33 @@ function ofPool(pointsOf: PointsOf, name: string): readonly ChartDefinition[] {
   ]
 }
 
-function ofNode(pointsOf: PointsOf): readonly ChartDefinition[] {
+function ofNode(pointsOf: PointsOf, { links = [] }: ChartSubject): readonly ChartDefinition[] {
   const [total = []] = pointsOf((name) => name === 'memory.totalBytes')
   const [available = []] = pointsOf((name) => name === 'memory.availableBytes')
   const totalBytes = total.at(-1)?.value ?? 0
+  const [uptime = []] = pointsOf((name) => name === 'uptimeSeconds')
+  const rateOf = (...counters: string[]): readonly ReadingPoint[] =>
+    summedRate(
+      pointsOf((name) => counters.includes(name)),
+      uptime,
+    )
+  const traffic = (title: string, counter: string): ChartDefinition => ({
+    title,
+    fromZero: true,
+    write: rate,
+    points: rateOf(...links.map((link) => `links[${link}].${counter}`)),
+  })
+
   return [
+    {
+      title: 'CPU usage',
+      fromZero: true,
+      write: percent,
+      points: rateOf('load.cpuBusySeconds').map(({ time, value }) => ({
+        time,
+        value: Math.min(1, value),
+      })),
+    },
     amount(pointsOf, 'Load', 'load.oneMinute', roundedNumber),
     {
       title: 'Memory in use',
@@ -92,6 +120,8 @@ function ofNode(pointsOf: PointsOf): readonly ChartDefinition[] {
           ? available.map(({ time, value }) => ({ time, value: 1 - value / totalBytes }))
           : [],
     },
+    traffic('Network received', 'receivedBytes'),
+    traffic('Network sent', 'sentBytes'),
     {
       title: 'Power',
       fromZero: true,

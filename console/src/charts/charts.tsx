@@ -68,7 +68,7 @@ interface MetricsProps {
 }
 
 function Metrics({ events, of: subject, period }: MetricsProps) {
-  const question = { ...subject, periodSeconds: period.seconds }
+  const question = { kind: subject.kind, name: subject.name, periodSeconds: period.seconds }
   const everyMs = period === HOUR ? 30_000 : 300_000
   const answer = useQuery(getResourceReadings, question, { everyMs })
   return (

@@ -11,6 +11,7 @@ export interface PlotData {
   readonly to: number
   readonly intervalMs: number
   readonly fromZero: boolean
+  readonly isBinary?: boolean
   readonly write: (value: number) => string
 }
 
@@ -21,6 +22,11 @@ export interface Plot {
 }
 
 const HEIGHT = 112
+/** The possible distances between the ticks of the value axis. */
+const BINARY_STEPS = Array.from({ length: 53 }, (_, power) => 2 ** power)
+const DECIMAL_STEPS = Array.from({ length: 12 }, (_, index) => index - 3).flatMap((power) =>
+  [1, 2, 5].map((digit) => Number(`${digit}e${power}`)),
+)
 const DAY_MS = 86_400_000
 /** Charts with the same key show the same time under the pointer. */
 const TOGETHER = 'page'
@@ -54,7 +60,8 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
         {
           ...axis,
           size: 62,
-          space: 34,
+          space: 24,
+          incrs: () => (data?.isBinary ? BINARY_STEPS : DECIMAL_STEPS),
           gap: 4,
           values: (_, values) => withoutRepeats(values.map((value) => data?.write(value) ?? '')),
         },

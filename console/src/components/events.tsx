@@ -6,7 +6,7 @@ import { Subject } from './subject.tsx'
 
 export function Events({ of }: { readonly of: readonly Event[] }) {
   return (
-    <table>
+    <table class="stacks">
       <caption class="unseen">Events, the newest first</caption>
       <tbody>
         {of.map(({ actor, count = 1, message, reason, sequence, subject, time, type }) => (

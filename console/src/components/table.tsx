@@ -8,6 +8,9 @@ export type Column<Row> = readonly [
   kind?: string,
 ]
 
+/** With more columns, a phone shows each row as labelled values. */
+const PHONE_COLUMNS = 3
+
 export function Table<Row>({
   caption,
   columns,
@@ -22,7 +25,7 @@ export function Table<Row>({
 }) {
   if (empty && rows.length === 0) return <p class="dim">{empty}</p>
   return (
-    <table>
+    <table class={columns.length > PHONE_COLUMNS ? 'stacks' : undefined}>
       <caption class="unseen">{caption}</caption>
       <thead>
         <tr>
@@ -40,8 +43,8 @@ export function Table<Row>({
       <tbody>
         {rows.map((row, index) => (
           <tr key={index}>
-            {columns.map(([, cell, kind], at) => (
-              <td key={at} class={kind}>
+            {columns.map(([title, cell, kind], at) => (
+              <td key={at} class={kind} data-label={title || undefined}>
                 {cell(row)}
               </td>
             ))}

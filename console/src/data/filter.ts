@@ -1,6 +1,6 @@
 /**
  * Translates a list's search text into API filters: name fragments, terms such as "is:short" or
- * "host:sim-b-08", and CLI conditions such as "spec.sizeBytes>=1TiB". A leading "-" negates a term.
+ * "node:sim-b-08", and CLI conditions such as "spec.sizeBytes>=1TiB". A leading "-" negates a term.
  */
 
 /** A word after "is:". */
@@ -32,7 +32,8 @@ export function parseFilter(text: string, grammar: FilterGrammar): Filter {
   const where: string[] = []
   const names: string[] = []
   for (const part of partsOf(text)) {
-    if (/[=<>]/.test(part)) where.push(part)
+    if (/^label:.+=/.test(part)) where.push(part.replace('label:', 'meta.labels.'))
+    else if (/[=<>]/.test(part)) where.push(part)
     else if (part.includes(':')) {
       const condition = conditionOf(part, grammar)
       if (condition === undefined)
@@ -56,7 +57,8 @@ function conditionOf(part: string, { fields, is }: FilterGrammar): string | unde
   const value = rest.join(':')
   const find = <T>(known: Readonly<Record<string, T>>, name: string) =>
     Object.hasOwn(known, name) ? known[name] : undefined
-  const field = find(fields, word)
+  // Saved links may still have the earlier term "host".
+  const field = find(fields, word) ?? (word === 'host' ? fields.node : undefined)
   const condition =
     field === undefined
       ? word === 'is'
@@ -77,6 +79,11 @@ export function suggestFilterTerms({ fields, is }: FilterGrammar): string {
     ...Object.keys(fields).map((word) => `${word}:`),
   ]
   return `Available filters: ${words.join(', ')}.`
+}
+
+/** The condition that a field has exactly this value, whatever characters it contains. */
+export function equalsCondition(field: string, value: string): string {
+  return `${field}=${value.replace(/[\\|]/g, '\\$&')}`
 }
 
 /** Whether a text has a word. */

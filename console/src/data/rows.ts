@@ -11,6 +11,8 @@ export interface PagedListRequest {
   readonly skip?: number
   readonly pageSize?: number
   readonly countTotal?: boolean
+  /** Only for volumes and operations. */
+  readonly hideInternal?: boolean
 }
 
 /** What every List answer has. */

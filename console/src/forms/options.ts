@@ -76,10 +76,13 @@ export const useVmOptions: UseOptions = (values) =>
   )
 
 /** The tenant's volumes. */
-export const useVolumeOptions: UseOptions = (values) =>
-  useQuery(listVolumes, useOwnedQuery(values), { on: ['volume'] }).value?.volumes.map(
-    ({ meta, spec }) => optionOf(meta, bytes(spec.sizeBytes)),
-  )
+export const useVolumeOptions: UseOptions = (values) => {
+  const owned = useOwnedQuery(values)
+  const answer = useQuery(listVolumes, owned && { ...owned, hideInternal: true }, {
+    on: ['volume'],
+  })
+  return answer.value?.volumes.map(({ meta, spec }) => optionOf(meta, bytes(spec.sizeBytes)))
+}
 
 /** The tenant's images and the shared ones. */
 export const useImageOptions: UseOptions = (values) => {

@@ -1,6 +1,7 @@
 /** The navigation sidebar, with a problem count for each page. */
 import type { ClusterStatus } from '@keelson/shared/model'
 import type { GetIdentityResponse } from '@keelson/shared/web'
+import { useEffect } from 'preact/hooks'
 import { Glyph } from '../components/index.ts'
 import { countWithNoun } from '../format.ts'
 import { PAGES } from '../pages/index.ts'
@@ -33,6 +34,13 @@ export function Sidebar({
   const section = PAGES.find(({ name }) => name === current)?.parent ?? current
   // A tenant has few enough pages to list them all.
   const listed = PAGES.filter(({ parent }) => !parent || parent === section || who?.tenant)
+
+  // On a phone, the navigation is wider than the screen.
+  useEffect(() => {
+    const link = document.querySelector<HTMLElement>('#side [aria-current]')
+    link?.closest('#side')?.scrollTo({ left: link.offsetLeft - link.offsetWidth })
+  }, [current, who?.user])
+
   return (
     <aside id="side" aria-label="Keelson">
       <a href={routeHref('overview')} class="brand" aria-label="Keelson, overview">

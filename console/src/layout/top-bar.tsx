@@ -24,7 +24,7 @@ export function TopBar({
   return (
     <header id="top">
       <button type="button" class="find" onClick={onFind} aria-keyshortcuts="Control+K">
-        Find a node, volume, VM, network<kbd>Ctrl K</kbd>
+        Search<kbd>Ctrl K</kbd>
       </button>
       <div class="right">
         {lostAt === undefined ? (
@@ -37,11 +37,14 @@ export function TopBar({
           </span>
         )}
         {who && (
-          <button type="button" class="plain" title={`${who.role}; sign out`} onClick={leave}>
+          <span class="user" title={who.role}>
             {who.user}
             {who.tenant !== undefined && ` of ${who.tenant}`}
-          </button>
+          </span>
         )}
+        <button type="button" class="button small" onClick={leave}>
+          Sign out
+        </button>
         <button
           type="button"
           class="icon-button"

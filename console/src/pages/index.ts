@@ -6,6 +6,9 @@ import { Overview } from './overview.tsx'
 
 export type { Page }
 
+/** The newest tasks, for the dock. */
+export const RecentTasks = lazy<object>(async () => (await import('./task/index.ts')).RecentTasks)
+
 /** In the order of the navigation. */
 export const PAGES: readonly Page[] = [
   {
@@ -163,6 +166,14 @@ export const PAGES: readonly Page[] = [
     icon: 'M5 5.5a2.5 2.5 0 1 0 0 5 2.5 2.5 0 0 0 0-5zM7.5 8H14v3M11.5 8v2',
     view: lazy(async () => (await import('./tokens.tsx')).Tokens),
     needs: 'ListUserTokens',
+  },
+  {
+    name: 'tasks',
+    title: 'Tasks',
+    key: 't',
+    icon: 'M2 4.5 3.5 6 6 3M8 4.5h6M2 11l1.5 1.5L6 9.5M8 11h6',
+    view: lazy(async () => (await import('./task/index.ts')).Tasks),
+    needs: 'ListOperations',
   },
   {
     name: 'audit',

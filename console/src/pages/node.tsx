@@ -53,6 +53,7 @@ function NodeDetail({ path: [, name = ''], query }: HashRoute) {
         />
         <RebootReadiness host={name} />
       </div>
+      <Measured host={name} hardware={hardware.value} />
       {node && <Hypervisor of={node} />}
       {node && <Power of={node} />}
       <div class="grid host-b">
@@ -64,19 +65,26 @@ function NodeDetail({ path: [, name = ''], query }: HashRoute) {
         <Vms host={name} />
         <NodeReplicas host={name} />
       </div>
-      <Measured host={name} />
       <NodeHistory host={name} />
     </div>
   )
 }
 
 /** Metrics of the node and its pools. */
-function Measured({ host }: { readonly host: string }) {
+function Measured({
+  hardware,
+  host,
+}: {
+  readonly host: string
+  readonly hardware: Hardware | undefined
+}) {
+  const physical = hardware?.nics?.links.filter(({ kind }) => kind === 'PHYSICAL') ?? []
+  const links = physical.map(({ name }) => name)
   const pools = usePools(host).value?.storagePools ?? []
   const ofPools = pools.map(({ meta }) => ({ kind: 'pool', name: `${host}/${meta.name}` }) as const)
   return (
     <div class="grid">
-      <Charts of={[{ kind: 'node', name: host }, ...ofPools]} />
+      <Charts of={[{ kind: 'node', name: host, links }, ...ofPools]} />
     </div>
   )
 }

@@ -49,7 +49,7 @@ export const Pools = resourcePage({
     ['Path', ({ spec }) => spec.path],
     ['Labels', ({ meta }) => formatLabels(meta.labels).join(', ') || '–'],
   ],
-  filters: { host: 'spec.node' },
+  filters: { node: 'spec.node' },
   orderBy: 'spec.node',
   create: CREATE_POOL,
   actions: POOL_ACTIONS,

@@ -14,6 +14,7 @@ import { type Column, CopyCommand, QueryView, Section, Table } from '../componen
 import { useQuery } from '../data/index.ts'
 import { formatDateTime } from '../format.ts'
 import { ClusterCa } from './cluster-ca.tsx'
+import { oidcActions } from './oidc-actions.ts'
 
 function typeOf({ oidcSubject, parentId }: UserToken): string {
   if (parentId) return `browser session of ${parentId}`
@@ -72,12 +73,7 @@ const JOIN_COLUMNS: readonly Column<JoinToken>[] = [
 ]
 
 function Provider({ settings }: { readonly settings: OidcSettings | undefined }): JSX.Element {
-  if (!settings)
-    return (
-      <p class="dim">
-        Off. Turn it on with <code>keelson cluster oidc set</code>.
-      </p>
-    )
+  if (!settings) return <p class="dim">Off. Users sign in with tokens.</p>
   return (
     <Table caption="Groups" columns={GROUP_COLUMNS} rows={[...settings.groups, ...TENANT_GROUPS]} />
   )
@@ -124,7 +120,20 @@ export function Tokens(): JSX.Element {
         </Section>
       </div>
       <div class="grid">
-        <Section title="Single sign-on" note={oidc.value?.settings?.issuer}>
+        <Section
+          title="Single sign-on"
+          note={oidc.value?.settings?.issuer}
+          aside={
+            oidc.value && (
+              <ActionButtons
+                actions={oidcActions(oidc.value.settings)}
+                rows={[NEW_RESOURCE]}
+                noun="setting"
+                small
+              />
+            )
+          }
+        >
           <QueryView of={oidc}>{({ settings }) => <Provider settings={settings} />}</QueryView>
         </Section>
       </div>

@@ -80,7 +80,7 @@ it.skipIf(lacksParts('Keycloak', 'keycloak'))('signs in to the console and the C
   await page.goto(programs.origin)
   await page.getByRole('button', { name: 'single sign-on' }).click()
   await authenticate(page, 'ada')
-  expect(await page.getByTitle('admin; sign out').textContent()).toBe('oidc:ada')
+  expect(await page.locator('#top .user[title=admin]').textContent()).toBe('oidc:ada')
 
   await programs.login(async (link) => {
     const device = await (await newVisitor(browser)).newPage()

@@ -117,6 +117,7 @@ it('an administrator adds a target, and a tenant backs up, schedules and restore
   await user.submit()
   await shows(user, /Verified\s+.* ago/)
   await user.audit('backups')
+  await user.showMore()
   await user.open('Delete')
   await submit('first')
   await shows(user, /This backup has been deleted/)

@@ -202,7 +202,7 @@ it('reboots the guest with Ctrl-Alt-Del', async () => {
 
 it('creates an image from the boot volume', async () => {
   await user.visit('volumes/web-root')
-  await press(user.page.getByRole('button', { name: 'More', exact: true }))
+  await user.showMore()
   await act('Create image', { Name: 'template' })
   await user.visit('images/template')
   await shows('Ready', user.page.locator('.detail > header'))
@@ -214,6 +214,7 @@ it('deletes the snapshot and the VM with its volume', async () => {
   await user.open('Delete', {}, user.section('Snapshots'))
   await user.submit('monday')
   await shows('None.', user.section('Snapshots'))
+  await user.showMore()
   await act('Delete', {}, 'web')
   await shows('This VM has been deleted.')
   await user.visit('volumes')

@@ -20,6 +20,7 @@ import {
   useVolumeOptions,
   type Values,
 } from '../../forms/index.ts'
+import { RESTORE_IN_PLACE } from './restore-in-place.ts'
 import { backupSize } from './state.ts'
 import { useTargetOptions } from './target-actions.tsx'
 
@@ -138,7 +139,7 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     fieldsOf: ([backup]) => restoreFields(backup!),
     commandOf: ({ meta }, { disk, name, start, storageClass }) =>
       cli('backup restore', [meta.name], {
-        to: name,
+        name,
         disk,
         class: storageClass,
         start: Boolean(start),
@@ -149,6 +150,7 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
       return [`to the new ${virtualMachine ? 'VM' : 'volume'} ${name}`, ...notes].join('; ')
     },
   },
+  RESTORE_IN_PLACE,
   {
     title: 'Verify',
     done: 'started',

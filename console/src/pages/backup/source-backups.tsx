@@ -23,7 +23,7 @@ const COLUMNS: readonly Column<Backup>[] = [
   [
     '',
     (backup) => (
-      <ActionButtons actions={BACKUP_ACTIONS.slice(0, 1)} rows={[backup]} noun="backup" small />
+      <ActionButtons actions={BACKUP_ACTIONS.slice(0, 2)} rows={[backup]} noun="backup" small />
     ),
     'row-actions',
   ],

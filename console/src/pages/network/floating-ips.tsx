@@ -1,11 +1,7 @@
-/**
- * Renders the table of floating IPs for the cluster, a router or a VM, and the button that assigns
- * one.
- */
+/** Renders the floating IPs without a reservation, and the button that reserves one. */
 import type { JSX } from 'preact'
 import {
   ActionButtons,
-  CREATE_FLOATING_IP,
   FLOATING_IP_ACTIONS,
   type FloatingIp,
   NEW_RESOURCE,
@@ -13,6 +9,7 @@ import {
 } from '../../actions/index.ts'
 import { type Column, Table } from '../../components/index.ts'
 import { routeHref } from '../../route.ts'
+import { RESERVE_IP } from './reserved-ip-actions.ts'
 
 const COLUMNS: readonly Column<FloatingIp>[] = [
   ['Address', ({ address }) => address, 'strong'],
@@ -46,7 +43,7 @@ export function FloatingIpTable({
 export function NewFloatingIp({ preset }: { readonly preset: Values }): JSX.Element {
   return (
     <ActionButtons
-      actions={[{ ...CREATE_FLOATING_IP, preset }]}
+      actions={[{ ...RESERVE_IP, preset }]}
       rows={[NEW_RESOURCE]}
       noun="floating IP"
       small

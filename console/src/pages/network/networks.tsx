@@ -30,11 +30,11 @@ export const NETWORKS: ListDefinition<Network, ListNetworksResponse, undefined> 
     },
     fields: {
       tenant: 'meta.tenant',
-      host: 'status.nodes.node',
+      node: 'status.nodes.node',
       physical: 'spec.physicalNetwork',
     },
   },
-  placeholder: 'Filter: name, is:degraded, tenant:shop, host:sim-b-08',
+  placeholder: 'Filter: name, is:degraded, tenant:shop, node:n1, label:env=prod',
   orderBy: '-status.phase',
   columns: [
     {

@@ -1,12 +1,7 @@
 /** The page that lists reserved floating IPs, and those of routers. */
 import { listFloatingIps, listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import {
-  ActionButtons,
-  CREATE_FLOATING_IP,
-  floatingIpsOf,
-  NEW_RESOURCE,
-} from '../../actions/index.ts'
+import { ActionButtons, floatingIpsOf, NEW_RESOURCE } from '../../actions/index.ts'
 import { CopyCommand, QueryView, Section } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { FULL_PAGE } from '../../forms/index.ts'
@@ -20,6 +15,7 @@ import {
 export function FloatingIps(): JSX.Element {
   const reserved = useQuery(listFloatingIps, FULL_PAGE, RESERVED_IP_CHANGES)
   const ofRouters = useQuery(listRouters, FULL_PAGE, { on: ['router'] })
+  const unreserved = ofRouters.value?.routers.flatMap(floatingIpsOf) ?? []
   return (
     <div class="page">
       <header class="title">
@@ -28,11 +24,7 @@ export function FloatingIps(): JSX.Element {
           <span class="sub">of the first {FULL_PAGE.pageSize} reservations and routers</span>
         )}
         <span class="acts">
-          <ActionButtons
-            actions={[RESERVE_IP, CREATE_FLOATING_IP]}
-            rows={[NEW_RESOURCE]}
-            noun="floating IP"
-          />
+          <ActionButtons actions={[RESERVE_IP]} rows={[NEW_RESOURCE]} noun="floating IP" />
           <CopyCommand command="keelson floating-ip list" />
         </span>
       </header>
@@ -43,13 +35,13 @@ export function FloatingIps(): JSX.Element {
           </QueryView>
         </Section>
       </div>
-      <div class="grid">
-        <Section title="Without a reservation" note="released with their VM or router">
-          <QueryView of={ofRouters}>
-            {({ routers }) => <FloatingIpTable of={routers.flatMap(floatingIpsOf)} />}
-          </QueryView>
-        </Section>
-      </div>
+      {unreserved.length > 0 && (
+        <div class="grid">
+          <Section title="Without a reservation" note="released with their VM or router">
+            <FloatingIpTable of={unreserved} />
+          </Section>
+        </div>
+      )}
     </div>
   )
 }

@@ -45,6 +45,14 @@ export const NETWORK_PAGES: readonly Page[] = [
     needs: 'ListSecurityGroups',
   },
   {
+    name: 'bridges',
+    subjects: ['bridge'],
+    title: 'Bridges',
+    parent: 'networks',
+    view: lazy(async () => (await import('./bridges.tsx')).Bridges),
+    needs: 'ListBridges',
+  },
+  {
     name: 'topology',
     title: 'Topology',
     parent: 'networks',

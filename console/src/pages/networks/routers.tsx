@@ -4,7 +4,7 @@ import { getRouter, listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { floatingIpsOf } from '../../actions/index.ts'
 import { Facts, Section } from '../../components/index.ts'
-import { FloatingIpTable, NewFloatingIp, networkStatusLabel } from '../network/index.ts'
+import { FloatingIpTable, networkStatusLabel } from '../network/index.ts'
 import { resourcePage, TENANT_PROPERTY } from '../resource-list/index.ts'
 import { CREATE_ROUTER, ROUTER_ACTIONS } from './router-actions.ts'
 
@@ -37,18 +37,14 @@ export const Routers = resourcePage({
 
 function Connections({ of: router }: { readonly of: Router }): JSX.Element {
   const {
-    meta,
-    spec: { exit, peers = [] },
+    spec: { peers = [] },
     status,
   } = router
   return (
     <>
       {status.message && <p class="note warn">{status.message}</p>}
-      {exit && (
-        <Section
-          title="Floating IPs"
-          aside={<NewFloatingIp preset={{ router: meta.name, tenant: meta.tenant ?? '' }} />}
-        >
+      {status.floatingAddresses.length > 0 && (
+        <Section title="Floating IPs without a reservation">
           <FloatingIpTable of={floatingIpsOf(router)} omit="Router" />
         </Section>
       )}

@@ -1,21 +1,27 @@
 /** A diagram of a node's drive bays that identifies each disk and whether it is safe to pull. */
-import { byName, type Disk } from '@keelson/shared/model'
+import { byName, type Disk, type StoragePool } from '@keelson/shared/model'
 import { callApi, listDisks, locateDisk } from '@keelson/shared/web'
+import type { ComponentChildren, JSX } from 'preact'
+import { ActionButtons } from '../../actions/index.ts'
 import {
   Action,
   Bar,
-  CopyCommand,
   Facts,
   Glyph,
   QueryView,
   Section,
   State,
+  toast,
   usePageKeys,
 } from '../../components/index.ts'
 import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
 import { bytes, count, countWithNoun, duration } from '../../format.ts'
 import { setQuery } from '../../route.ts'
 import type { StatusLabel } from '../../status-labels.ts'
+import { DRAIN_DISK, diskRow, WIPE_DISK } from './disk-actions.ts'
+import { ReplacementGuide, useReplacement } from './replacement.tsx'
+import type { Replacement } from './replacement-progress.ts'
+import { usePools } from './workloads.tsx'
 
 /** More disks have only their numbers. */
 const MOST_ROOMY = 12
@@ -35,8 +41,11 @@ export function DriveBays({
   const dependence = { on: ['inventory', 'pool', 'volume', 'diskTask'], everyMs: 30_000 }
   const answer = useQuery(listDisks, { node: host, pageSize: 1_000 }, dependence)
   const disks = (answer.value?.disks ?? []).toSorted(byBay)
+  const pools = usePools(host).value?.storagePools
+  const [replacement, setReplacement] = useReplacement(host)
   const disk =
     disks.find((one) => one.disk.kernelName === chosen) ??
+    disks.find((one) => one.disk.uid === replacement?.disk.uid) ??
     disks.find((one) => toneOf(one)[0] === 'bad') ??
     disks.find((one) => one.disk.bay) ??
     disks[0]
@@ -62,13 +71,33 @@ export function DriveBays({
                   <Bay key={one.disk.uid} of={one} isChosen={one === disk} />
                 ))}
               </div>
-              <About of={disk} isOnline={isOnline} />
+              <About of={disk} isOnline={isOnline}>
+                {pools && (
+                  <DiskActions
+                    of={disk}
+                    pools={pools}
+                    onReplace={(next) =>
+                      replacement
+                        ? toast('Finish or abandon the current replacement first')
+                        : setReplacement(next)
+                    }
+                  />
+                )}
+              </About>
             </>
           ) : (
             <p class="dim">The node has not reported its disks yet.</p>
           )
         }
       </QueryView>
+      {replacement && answer.value && pools && (
+        <ReplacementGuide
+          of={replacement}
+          disks={disks}
+          pools={pools}
+          onClose={() => setReplacement()}
+        />
+      )}
     </Section>
   )
 }
@@ -129,7 +158,15 @@ function Bay({ isChosen, of: one }: { readonly of: Disk; readonly isChosen: bool
 }
 
 /** Which one it is, and whether it can be pulled. */
-function About({ isOnline, of: one }: { readonly of: Disk; readonly isOnline: boolean }) {
+function About({
+  children,
+  isOnline,
+  of: one,
+}: {
+  readonly of: Disk
+  readonly isOnline: boolean
+  readonly children: ComponentChildren
+}) {
   const { disk, locateUntil, node } = one
   const name = `${node}/${disk.kernelName}`
   const isLit = locateUntil !== undefined
@@ -167,9 +204,34 @@ function About({ isOnline, of: one }: { readonly of: Disk; readonly isOnline: bo
         >
           {isLit ? 'LED off' : 'Locate disk'}
         </Action>
-        <CopyCommand command={`keelson disk replace ${name}`} look="small" />
+        {children}
       </span>
     </div>
+  )
+}
+
+interface DiskActionsProps {
+  readonly of: Disk
+  readonly pools: readonly StoragePool[]
+  readonly onReplace: (replacement: Replacement) => void
+}
+
+function DiskActions({ of: one, onReplace, pools }: DiskActionsProps): JSX.Element | null {
+  const { disk } = one
+  const pool = pools.find(({ meta }) => meta.name === one.pool)
+
+  // Only a pool that Keelson has built from disks can be recreated.
+  if (pool?.spec.disks?.length) {
+    return (
+      <button type="button" class="button" onClick={() => onReplace({ disk, pool })}>
+        Replace disk
+      </button>
+    )
+  }
+
+  if (!pool && (disk.usage === 'FREE' || disk.usage === 'OS')) return null
+  return (
+    <ActionButtons actions={[pool ? DRAIN_DISK : WIPE_DISK]} rows={[diskRow(one)]} noun="disk" />
   )
 }
 

@@ -1,11 +1,21 @@
-/** The node's power state, and whether it can be fenced. */
+/** The node's power state and power actions, and whether it can be fenced. */
 import type { Node } from '@keelson/shared/model'
-import { CopyCommand, Facts, Section, State } from '../../components/index.ts'
+import { ActionButtons } from '../../actions/index.ts'
+import { Facts, Section, State } from '../../components/index.ts'
+import { NODE_POWER_ACTIONS } from './power-actions.ts'
 
-/** Shows nothing for a node without a fencer. */
-export function Power({ of: { meta, status } }: { readonly of: Node }) {
-  const { confirmedOff, power } = status
-  if (!power) return null
+export function Power({ of: node }: { readonly of: Node }) {
+  const { confirmedOff, power } = node.status
+  if (!power) {
+    return (
+      <div class="grid">
+        <Section title="Power and fencing">
+          <p class="dim">Power control needs a fencer that is configured with this node's BMC.</p>
+        </Section>
+      </div>
+    )
+  }
+
   const mode = power.automatic ? 'Automatic' : 'Manual'
   const facts: readonly (readonly [string, string])[] = [
     ['BMC', power.bmcAddress],
@@ -16,7 +26,6 @@ export function Power({ of: { meta, status } }: { readonly of: Node }) {
     ['Fenced', confirmedOff?.reason ?? ''],
   ]
   const tone = power.state === 'On' && power.problem === '' ? 'ok' : 'warn'
-  const verb = power.state === 'Off' ? 'on' : 'status'
   return (
     <div class="grid">
       <Section
@@ -24,7 +33,9 @@ export function Power({ of: { meta, status } }: { readonly of: Node }) {
         aside={<State tone={tone}>Power {power.state.toLowerCase()}</State>}
       >
         <Facts of={facts.filter(([, text]) => text !== '')} />
-        <CopyCommand command={`keelson node power ${verb} ${meta.name}`} look="small" />
+        <div class="after">
+          <ActionButtons actions={NODE_POWER_ACTIONS} rows={[node]} noun="node" />
+        </div>
       </Section>
     </div>
   )

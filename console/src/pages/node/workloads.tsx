@@ -150,7 +150,8 @@ function dataOf({ status: { disks } }: VirtualMachine): string {
 }
 
 export function NodeReplicas({ host }: { readonly host: string }) {
-  const answer = useQuery(listVolumes, { node: host, pageSize: PAGE }, { on: ['volume'] })
+  const request = { node: host, pageSize: PAGE, hideInternal: true }
+  const answer = useQuery(listVolumes, request, { on: ['volume'] })
   const rows = (answer.value?.volumes ?? []).flatMap((volume) => {
     const replica = volume.status.replicas.find(({ node }) => node === host)
     return replica ? [{ volume, replica }] : []

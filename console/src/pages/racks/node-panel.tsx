@@ -1,12 +1,14 @@
 /** The side panel of the racks page: a summary of the selected node, or the main problems. */
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { getNodeHardware, summarizeNodes } from '@keelson/shared/web'
-import { Facts, State } from '../../components/index.ts'
+import { Facts, lazy, State } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { bytes, countWithNoun } from '../../format.ts'
 import { routeHref, setQuery } from '../../route.ts'
 import { nodeState } from '../../status-labels.ts'
-import { RebootReadiness } from '../node/index.ts'
+
+/** The overview imports this module, and must not load the whole node page with it. */
+const RebootReadiness = lazy(async () => (await import('../node/index.ts')).RebootReadiness)
 
 const MOST_LISTED = 12
 

@@ -2,6 +2,7 @@
 
 export * from './detail.tsx'
 export * from './history.tsx'
+export * from './internal-toggle.tsx'
 export * from './kind.ts'
 export * from './links.tsx'
 export * from './list-page.tsx'

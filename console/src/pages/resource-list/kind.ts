@@ -21,6 +21,8 @@ export interface ListDefinition<Row extends Managed, Listed extends PagedListRes
   readonly empty?: ComponentType
   /** What is never listed: conditions that always hold. */
   readonly where?: readonly string[]
+  /** Some rows are internal, and are listed only on request. */
+  readonly hasInternal?: true
   /** Stands beside the filter. */
   readonly beside?: ComponentType
   /** What is first in the list unless the user has another order: trouble. */

@@ -21,6 +21,7 @@ import { useRedraw } from '../../redraw.ts'
 import type { HashRoute } from '../../route.ts'
 import { setQuery } from '../../route.ts'
 import { selectionHref } from './detail.tsx'
+import { InternalToggle } from './internal-toggle.tsx'
 import type { ListDefinition } from './kind.ts'
 
 type Of<Row extends Managed, Listed extends PagedListResponse, Notes> = {
@@ -42,13 +43,15 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
   const filter = parseFilter(text, grammar)
   const always = kind.where ?? []
   const orderBy = query.get('order') ?? kind.orderBy
+  const scope = kind.hasInternal ? { hideInternal: !query.has('internal') } : {}
   const question: PagedListRequest = {
+    ...scope,
     nameFilter: filter.nameFilter,
     where: [...always, ...filter.where],
     orderBy,
   }
   const answer = useFirstRows(source, question)
-  const all = useTotal(source, { where: always })
+  const all = useTotal(source, { ...scope, where: always })
   const total = answer.value?.totalSize
   const hasRoom = chosen === '' || innerWidth >= WIDE_PX
   const shown = useMemo(
@@ -85,7 +88,7 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
           />
         </span>
       </header>
-      <FilterBar of={kind} text={text} />
+      <FilterBar of={kind} scope={scope} text={text} />
       <div class={`split ${chosen === '' ? '' : 'open'}`}>
         <div class="room">
           {filter.problem !== undefined ? (
@@ -147,9 +150,10 @@ function Empty({ words }: { readonly words: string }) {
 }
 
 function FilterBar<Row extends Managed, Listed extends PagedListResponse, Notes>({
-  of: { beside: Beside, grammar, placeholder, source, title },
+  of: { beside: Beside, grammar, hasInternal, placeholder, source, title },
+  scope,
   text,
-}: Of<Row, Listed, Notes> & { readonly text: string }) {
+}: Of<Row, Listed, Notes> & { readonly scope: PagedListRequest; readonly text: string }) {
   return (
     <div class="filter">
       <label class="search">
@@ -168,11 +172,13 @@ function FilterBar<Row extends Managed, Listed extends PagedListResponse, Notes>
         <Chip
           key={word}
           trait={trait}
+          scope={scope}
           source={source}
           isOn={hasFilterTerm(text, `is:${word}`)}
           onToggle={() => setQuery({ q: toggleFilterTerm(text, `is:${word}`) })}
         />
       ))}
+      {hasInternal && <InternalToggle />}
       {Beside && <Beside />}
     </div>
   )
@@ -182,15 +188,17 @@ function FilterBar<Row extends Managed, Listed extends PagedListResponse, Notes>
 function Chip<Row, Listed extends PagedListResponse>({
   isOn,
   onToggle,
+  scope,
   source,
   trait: { title, where },
 }: {
   readonly trait: StateFilter
   readonly source: RowSource<Row, Listed>
+  readonly scope: PagedListRequest
   readonly isOn: boolean
   readonly onToggle: () => void
 }) {
-  const total = useTotal(source, { where: [where] }) ?? 0
+  const total = useTotal(source, { ...scope, where: [where] }) ?? 0
   if (total === 0 && !isOn) return null
   return (
     <button type="button" class="chip" aria-pressed={isOn} onClick={onToggle}>

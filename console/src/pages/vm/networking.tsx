@@ -137,7 +137,13 @@ export function VmFloatingIps({ of: vm }: Props): JSX.Element {
       title="Floating IPs"
       aside={
         ips.length + reserved.length === 0 && (
-          <NewFloatingIp preset={{ vm: vm.meta.name, tenant: vm.meta.tenant ?? '' }} />
+          <NewFloatingIp
+            preset={{
+              name: localName(vm.meta.name),
+              vm: vm.meta.name,
+              tenant: vm.meta.tenant ?? '',
+            }}
+          />
         )
       }
     >

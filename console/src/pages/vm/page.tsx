@@ -29,6 +29,7 @@ export function VmPage({ name }: { readonly name: string }): JSX.Element {
           VMs /
         </a>
         <h1>{name}</h1>
+        {vm?.spec.displayName && <bdi class="sub">{vm.spec.displayName}</bdi>}
         {vm && <Status of={vmStatusLabel(vm)} />}
         <span class="acts">
           <CopyCommand command={cli('vm show', [name])} />
@@ -47,7 +48,7 @@ export function VmPage({ name }: { readonly name: string }): JSX.Element {
 function Toolbar({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
   return (
     <>
-      <ActionButtons actions={VM_ACTIONS} rows={[vm]} noun="VM" shown={VM_ACTIONS.length} />
+      <ActionButtons actions={VM_ACTIONS} rows={[vm]} noun="VM" />
       <Elsewhere of={vm} />
       <Silent of={vm} />
       <Conditions of={vm.status.conditions.filter(({ type }) => type !== 'LiveMigratable')} />

@@ -14,6 +14,7 @@ export function Summary({ of: vm }: { readonly of: VirtualMachine }): JSX.Elemen
   const dedicated = compute.cpuPolicy === 'Dedicated' ? ' dedicated' : ''
   return (
     <Section title="Summary">
+      {spec.description && <p class="description">{spec.description}</p>}
       <Facts
         of={[
           [

@@ -31,13 +31,14 @@ export const VMS: ListDefinition<VirtualMachine, ListVirtualMachinesResponse, un
     },
     fields: {
       tenant: 'meta.tenant',
-      host: 'status.node',
+      node: 'status.node',
       standby: 'status.standbyNode',
       volume: 'status.disks.volume',
+      ip: 'status.interfaces.ipAddresses',
       network: 'status.interfaces.network',
     },
   },
-  placeholder: 'Filter: name, is:running, tenant:shop, host:sim-b-08',
+  placeholder: 'Filter: name, is:running, tenant:shop, node:n1, label:env=prod',
   orderBy: '-status.phase',
   columns: [
     {
@@ -54,7 +55,12 @@ export const VMS: ListDefinition<VirtualMachine, ListVirtualMachinesResponse, un
       width: 'minmax(150px, 1.4fr)',
       kind: 'strong',
       by: 'meta.name',
-      cell: ({ meta }) => <span title={meta.name}>{meta.name}</span>,
+      cell: ({ meta, spec }) => (
+        <>
+          <span title={meta.name}>{meta.name}</span>
+          {spec.displayName && <bdi class="display-name">{spec.displayName}</bdi>}
+        </>
+      ),
     },
     {
       title: 'Node',

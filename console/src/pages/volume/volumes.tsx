@@ -33,12 +33,12 @@ export const VOLUMES: ListDefinition<Volume, ListVolumesResponse, Notes> = {
     },
     fields: {
       tenant: 'meta.tenant',
-      host: 'status.replicas.node',
+      node: 'status.replicas.node',
       class: 'spec.storageClass',
       pool: 'status.replicas.pool',
     },
   },
-  placeholder: 'Filter: name, is:short, tenant:shop, host:sim-b-08',
+  placeholder: 'Filter: name, is:short, tenant:shop, node:n1, label:env=prod',
   orderBy: '-status.phase',
   columns: [
     {
@@ -93,6 +93,7 @@ export const VOLUMES: ListDefinition<Volume, ListVolumesResponse, Notes> = {
         machines.get(meta.name) ?? status.attachments?.[0]?.node ?? <span class="faint">–</span>,
     },
   ],
+  hasInternal: true,
   narrowCount: 6,
   useNotes,
   actions: VOLUME_ACTIONS,

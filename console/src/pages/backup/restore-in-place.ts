@@ -1,0 +1,38 @@
+/** The dialog that restores a backup over the VM that it was taken of. */
+import type { Backup } from '@keelson/shared/model'
+import { callApi, rollbackVirtualMachine } from '@keelson/shared/web'
+import type { Action } from '../../actions/index.ts'
+import { formatDateTime } from '../../format.ts'
+import { cli } from '../../forms/index.ts'
+
+/** Snapshots the VM, and overwrites its disks. */
+export const RESTORE_IN_PLACE: Action<Backup> = {
+  title: 'Restore over VM',
+  done: 'started',
+  method: 'RollbackVirtualMachine',
+  isForOne: true,
+  isDestructive: true,
+  appliesTo: ({ spec, status }) =>
+    spec.virtualMachine !== '' && status.sourceDeletedAt === undefined,
+  fieldsOf: () => [
+    {
+      name: 'restart',
+      label: 'Shut the VM down first, and start it afterward',
+      kind: 'flag',
+      hint: 'Needed for a running VM. It is down until the whole backup has been written.',
+    },
+  ],
+  commandOf: ({ meta }, { restart }) =>
+    cli('backup restore', [meta.name], { 'in-place': true, restart: Boolean(restart) }),
+  async run({ meta, spec }, { restart }, dryRun, { requestId = '' }) {
+    const name = spec.virtualMachine
+    const request = { name, backup: meta.name, restart: Boolean(restart), requestId, dryRun }
+    const { overwrittenVolumes, virtualMachine } = await callApi(rollbackVirtualMachine, request)
+    if (overwrittenVolumes.length === 0) return 'was already requested; see Tasks'
+
+    return [
+      `overwrites ${overwrittenVolumes.join(', ')} of VM ${name} with the data of ${formatDateTime(meta.createdAt)} UTC.`,
+      `The snapshot ${virtualMachine?.status.rollback?.snapshot} is taken first: roll back to it to undo the restore.`,
+    ].join(' ')
+  },
+}

@@ -1,0 +1,92 @@
+/** The dialogs for the steps of a disk replacement. */
+import type { Disk, StoragePool } from '@keelson/shared/model'
+import {
+  callApi,
+  createStoragePool,
+  deleteStoragePool,
+  drainDisk,
+  wipeDisk,
+} from '@keelson/shared/web'
+import {
+  type Action,
+  type Managed,
+  useFreeDisks,
+  withDeletedSnapshots,
+} from '../../actions/index.ts'
+import { bytes, countWithNoun } from '../../format.ts'
+import { applyCommand, cli } from '../../forms/index.ts'
+import { type Replacement, recreatedSpec } from './replacement-progress.ts'
+
+/** The subject of an action. Requests use the UID, because a new disk can get the same name. */
+export type DiskRow = Managed & Pick<Disk, 'disk' | 'node'>
+
+/** The row of a disk. */
+export function diskRow({ disk, node }: Pick<Disk, 'disk' | 'node'>): DiskRow {
+  return { disk, node, meta: { name: `${node}/${disk.kernelName}` } }
+}
+
+/** Moves all replicas out of the disk's pool. */
+export const DRAIN_DISK: Action<DiskRow> = {
+  title: 'Drain',
+  done: 'started',
+  method: 'DrainDisk',
+  commandOf: ({ meta }) => cli('disk drain', [meta.name]),
+  async run({ disk, node }, _, dryRun) {
+    const plan = await callApi(drainDisk, { node, disk: disk.uid, dryRun })
+    const blockers = plan.blockers.map(({ reason, subject }) => `${subject} cannot move: ${reason}`)
+    if (dryRun && blockers.length > 0) throw new Error(blockers.join('; '))
+
+    const moves = `moves ${countWithNoun(plan.steps.length, 'replica')} (${bytes(plan.copyBytes)}) out of pool ${plan.pool}`
+    return withDeletedSnapshots([moves, ...blockers].join('; '), plan.deletions)
+  },
+}
+
+/** Erases a disk that nothing uses, such as a second-hand replacement. */
+export const WIPE_DISK: Action<DiskRow> = {
+  title: 'Wipe',
+  done: 'started',
+  method: 'WipeDisk',
+  loses: true,
+  commandOf: ({ meta }) => cli('disk wipe', [meta.name]),
+  async run({ disk, node }, _, dryRun) {
+    await callApi(wipeDisk, { node, disk: disk.uid, dryRun })
+    return `with the serial number ${disk.serial ?? 'unknown'} loses all its data`
+  },
+}
+
+/** Deletes the drained pool. */
+export const DELETE_DRAINED_POOL: Action<StoragePool> = {
+  title: 'Delete pool',
+  done: 'deleted',
+  method: 'DeleteStoragePool',
+  commandOf: ({ meta, spec }) => cli('pool delete', [`${spec.node}/${meta.name}`]),
+  async run({ meta: { name, uid }, spec: { node } }, _, dryRun) {
+    await callApi(deleteStoragePool, { name, node, expectedUid: uid, dryRun })
+    return 'holds no replicas or snapshots'
+  },
+}
+
+/** Creates the pool again, with its labels and settings. */
+export function recreatePoolAction(old: Replacement): Action<StoragePool> {
+  const { labels, name } = old.pool.meta
+
+  return {
+    title: 'Recreate pool',
+    done: 'created',
+    method: 'CreateStoragePool',
+    preset: { node: old.pool.spec.node },
+    fieldsOf: () => [
+      { name: 'disk', label: 'New disk', kind: 'choice', required: true, useOptions: useFreeDisks },
+    ],
+    commandOf: (_, { disk = '' }) =>
+      applyCommand('StoragePool', { name, labels }, recreatedSpec(old, disk)),
+    async run(_, { disk = '' }, dryRun) {
+      const request = { name, labels, spec: recreatedSpec(old, disk), dryRun }
+      const { diskPlans } = await callApi(createStoragePool, request)
+      const unusable = diskPlans.find(({ problem }) => problem)
+      if (unusable) throw new Error(`${unusable.disk}: ${unusable.problem}`)
+
+      return diskPlans.map((plan) => `${plan.disk} ${plan.action}`).join('; ') || `uses ${disk}`
+    },
+  }
+}

@@ -1,0 +1,37 @@
+/** The dialogs that switch a node's power through its BMC. */
+import type { Node, NodePowerAction } from '@keelson/shared/model'
+import { callApi, setNodePower } from '@keelson/shared/web'
+import type { Action, Field } from '../../actions/index.ts'
+import { cli } from '../../forms/index.ts'
+
+const FORCE: Field = {
+  name: 'force',
+  label: 'Force',
+  kind: 'flag',
+  hint: 'Cut the power even if the node is online or still replicating. Its VMs lose unsaved data.',
+}
+
+function powerAction(action: NodePowerAction, effect: string): Action<Node> {
+  const verb = action.toLowerCase()
+
+  return {
+    title: `Power ${verb}`,
+    done: 'done',
+    method: 'SetNodePower',
+    ...(action !== 'On' && { loses: true, fieldsOf: () => [FORCE] }),
+    commandOf: ({ meta }, { force }) =>
+      cli(`node power ${verb}`, [meta.name], { force: Boolean(force) }),
+    async run({ meta: { name, uid } }, { force }, dryRun) {
+      const request = { name, action, force: Boolean(force), expectedUid: uid, dryRun }
+      const { warnings } = await callApi(setNodePower, request)
+      return [effect, ...warnings].join('; ')
+    },
+  }
+}
+
+/** All are always offered, because the last known power state may be minutes old. */
+export const NODE_POWER_ACTIONS: readonly Action<Node>[] = [
+  powerAction('On', 'is powered on, and is not fenced while it boots'),
+  powerAction('Cycle', 'loses power without a shutdown, and is powered on again'),
+  powerAction('Off', 'loses power without a shutdown'),
+]

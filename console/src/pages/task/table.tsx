@@ -1,0 +1,91 @@
+/** The table of tasks, which the API and the CLI call operations. */
+import type { Operation } from '@keelson/shared/model'
+import { callApi, cancelOperation, listOperations, serverNow } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { type Action, ActionButtons } from '../../actions/index.ts'
+import { type Column, QueryView, State, Subject, Table } from '../../components/index.ts'
+import { useQuery } from '../../data/index.ts'
+import { ago, duration, formatDateTime } from '../../format.ts'
+import { cli } from '../../forms/index.ts'
+import { routeHref } from '../../route.ts'
+import { OPERATION_PHASES, taskTitle } from '../../status-labels.ts'
+
+interface Props {
+  readonly of: Operation
+}
+
+const CANCEL: Action<Operation> = {
+  title: 'Cancel task',
+  done: 'cancelled',
+  method: 'CancelOperation',
+  commandOf: ({ meta }) => cli('operation cancel', [meta.name]),
+  async run(task, _, dryRun) {
+    const { deletions } = await callApi(cancelOperation, { name: task.meta.name, dryRun })
+    const deleted = [...(deletions?.volumes ?? []), ...(deletions?.snapshots ?? [])]
+    return deleted.length > 0 ? `stops, and deletes ${deleted.join(', ')}` : 'stops'
+  },
+}
+
+const COLUMNS: readonly Column<Operation>[] = [
+  ['Task', (task) => <Subject of={task.subject}>{taskTitle(task)}</Subject>, 'strong'],
+  ['State', (task) => <TaskState of={task} />],
+  ['User', ({ startedBy }) => <span title={startedBy}>{userOf(startedBy)}</span>],
+  ['Started (UTC)', ({ meta }) => formatDateTime(meta.createdAt), 'nowrap'],
+  ['Ended (UTC)', ({ finishedAt }) => (finishedAt ? formatDateTime(finishedAt) : '–'), 'nowrap'],
+  [
+    'Duration',
+    ({ finishedAt = serverNow(), meta }) => duration(finishedAt - meta.createdAt),
+    'num',
+  ],
+  ['Details', (task) => <Details of={task} />, 'dim'],
+  ['', (task) => task.phase === 'Running' && <Cancel of={task} />, 'row-actions'],
+]
+
+function userOf(actor: string | undefined): string {
+  if (actor === undefined) return '–'
+  return actor.startsWith('user/') ? actor.slice('user/'.length) : 'automatic'
+}
+
+function TaskState({ of: { phase, progressPercent, waiting } }: Props): JSX.Element {
+  if (waiting?.stalled) return <State tone="warn">Stalled</State>
+
+  const [tone, word] = OPERATION_PHASES[phase]
+  return <State tone={tone}>{phase === 'Running' ? `${word}, ${progressPercent} %` : word}</State>
+}
+
+function Details({ of: { message, meta, waiting } }: Props): JSX.Element {
+  return (
+    <div title={meta.name}>
+      {message}
+      {waiting && (
+        <p>
+          Waiting for {waiting.reason} (since {ago(waiting.since)})
+        </p>
+      )}
+      {waiting?.remedy && <p>Next step: {waiting.remedy}</p>}
+    </div>
+  )
+}
+
+function Cancel({ of: task }: Props): JSX.Element {
+  const action = { ...CANCEL, target: taskTitle(task) }
+  return <ActionButtons actions={[action]} rows={[task]} noun="task" small />
+}
+
+export function TaskTable({ of }: { readonly of: readonly Operation[] }): JSX.Element {
+  return <Table caption="Tasks, the newest first" columns={COLUMNS} rows={of} empty="No tasks." />
+}
+
+export function RecentTasks(): JSX.Element {
+  const request = { pageSize: 50, hideInternal: true }
+  const answer = useQuery(listOperations, request, { on: ['operation'] })
+
+  return (
+    <>
+      <QueryView of={answer}>{({ operations }) => <TaskTable of={operations} />}</QueryView>
+      <p class="after">
+        <a href={routeHref('tasks')}>Show all tasks</a>
+      </p>
+    </>
+  )
+}
