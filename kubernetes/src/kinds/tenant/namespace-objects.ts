@@ -69,10 +69,12 @@ function tokenRight(namespace: string): readonly InstallManifest[] {
     },
   ]
   const roleRef = { apiGroup: RBAC, kind: ROLES.kind, name: metadata.name }
+  const role = { metadata, rules }
+  const roleBinding = { metadata, roleRef, subjects: [LAYER_ACCOUNT] }
 
   return [
-    { kind: ROLES, object: { metadata, rules } },
-    { kind: BINDINGS, object: { metadata, roleRef, subjects: [LAYER_ACCOUNT] } },
+    { kind: ROLES, object: role },
+    { kind: BINDINGS, object: roleBinding },
   ]
 }
 
