@@ -38,14 +38,14 @@ const SETUP = [
   'volume create data --size 1GiB --replicas 2 --node n1,n2 --pool fast',
   'volume create db --size 1GiB --replicas 2 --node n1,n2 --pool fast',
   'volume create old --size 1GiB --replicas 2',
-  'bridge create br-vms --node n1 --bond bond1=eth1,eth2 --no-wait',
+  'bridge create br-vms --node n1 --bond bond1=eth4,eth5 --no-wait',
   'placement policy set --file policy.yaml',
   'network create backend --subnet 10.2.0.0/24',
   'snapshot create data-monday --volume data',
   'vm create web --image debian-13 --disk 8GiB,replicas=2 --volume old --network lan --network backend --label app=shop --wait',
   'vm create db --cpu 1 --memory 1G --network lan --wait',
   'vm snapshot create web before-upgrade',
-  'backup-target create offsite --location /examples/backups --save-key HOME/saved.key',
+  'backup-target create offsite --location HOME/backups --save-key HOME/saved.key',
   'backup create web-monday --vm web',
   'schedule create nightly --cron @yearly --target offsite --keep-last 1',
 ]
@@ -68,7 +68,7 @@ export async function startExampleCluster(): Promise<Cluster> {
     for (const [name, text] of Object.entries(FILES)) {
       await writeFile(join(home, name), text)
     }
-    for (const line of SETUP) await cluster.ok(withNodeNames(line).replace('HOME', home))
+    for (const line of SETUP) await cluster.ok(withNodeNames(line).replaceAll('HOME', home))
     return cluster
   } catch (error) {
     await cluster[Symbol.asyncDispose]()

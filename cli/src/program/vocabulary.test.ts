@@ -1,0 +1,88 @@
+import { describe, expect, it } from 'vitest'
+import { runCli } from '../app/index.ts'
+import { nouns } from '../commands/index.ts'
+import { createTestTerminal } from '../testing/index.ts'
+import { listedCommands } from '../verb/index.ts'
+import { spellingsOf } from './flag-names.ts'
+import { FORMER_COMMANDS, withCurrentName } from './former-commands.ts'
+import { COMMON_FLAGS, VERBS } from './vocabulary.ts'
+
+const loaded = await Promise.all(
+  nouns.map(async ({ load, name }) => listedCommands(name, await load())),
+)
+const commands = loaded.flat()
+const paths = commands.map(([path]) => path)
+const flags = commands.flatMap(([path, verb]) =>
+  Object.entries(verb.flags ?? {})
+    .filter(([, flag]) => !flag.hidden)
+    .map(([key, flag]) => ({ path, value: flag.placeholder, ...spellingsOf(key, flag)[0] })),
+)
+
+async function helpOf(...words: string[]): Promise<string> {
+  const terminal = createTestTerminal()
+  await runCli([...words, '--help'], terminal)
+  return terminal.output.stdout
+}
+
+describe('the vocabulary', () => {
+  it('has at most 70 verbs, which are exactly those of the commands', () => {
+    const used = commands.filter(([path]) => path.includes(' ')).map(([, { name }]) => name)
+
+    expect(new Set(used)).toEqual(new Set(Object.keys(VERBS)))
+    expect(Object.keys(VERBS).length).toBeLessThanOrEqual(70)
+  })
+
+  it('gives each common flag one kind of value, and each letter one flag', () => {
+    const odd = flags.filter(({ long, short, value }) => {
+      const common = COMMON_FLAGS[long]
+      return short !== common?.short || (common && !(common.values ?? ['']).includes(value))
+    })
+    const letters = Object.values(COMMON_FLAGS).flatMap(({ short }) => short ?? [])
+
+    expect(odd).toEqual([])
+    expect([...new Set(letters)]).toEqual(letters)
+  })
+
+  it('has every flag that more than five nouns use', () => {
+    const missing = [...Map.groupBy(flags, ({ long }) => long)].filter(
+      ([long, uses]) =>
+        !COMMON_FLAGS[long] && new Set(uses.map(({ path }) => path.split(' ')[0])).size > 5,
+    )
+
+    expect(missing.map(([long]) => long)).toEqual([])
+  })
+})
+
+it('lists everyday commands first, and no former spellings', async () => {
+  for (const words of [[], ['vm'], ['node'], ['cluster']]) {
+    const headings = (await helpOf(...words)).match(/^(?!Options)\w[\w ]+:$/gm)
+    expect(headings?.[0]).toBe('Everyday commands:')
+  }
+
+  expect(await helpOf('node')).not.toMatch(/^ {2}(enroll|witness|restore|list\|)/m)
+  expect(await helpOf('vm', 'clone')).not.toContain('--to ')
+})
+
+describe('former commands', () => {
+  it.each(Object.entries(FORMER_COMMANDS))('"%s" is "%s"', (former, current) => {
+    expect(paths).toContain(current)
+    expect(paths).not.toContain(former)
+  })
+
+  it.each([
+    ['-o json vm --context move move web', 'vm migrate -o json --context move web'],
+    ['vm show move', 'vm show move'],
+    ['vm ssh web -- vm move', 'vm ssh web -- vm move'],
+    ['image catalog -o wide', 'image catalog list -o wide'],
+    ['image catalog -o wide list', 'image catalog -o wide list'],
+    ['node hardware n1', 'node hardware show n1'],
+    ['node hardware show n1', 'node hardware show n1'],
+    ['node hardware show --section cpu', 'node hardware show show --section cpu'],
+    ['vm rescue --image disable web', 'vm rescue enable --image disable web'],
+    ['vm rescue disable --image debian', 'vm rescue enable disable --image debian'],
+    ['vm rescue disable web', 'vm rescue disable web'],
+    ['vm rescue --help', 'vm rescue --help'],
+  ])('reads "%s" as "%s"', async (line, expected) => {
+    expect(await withCurrentName(line.split(' '), nouns)).toEqual(expected.split(' '))
+  })
+})
