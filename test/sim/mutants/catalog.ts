@@ -27,6 +27,7 @@ export const GUARDS = {
   mayWriteToMinority: coordinator('storage/replica/safety-rule', false),
   reachesCurrentData: coordinator('storage/replica/diskless-writers', true),
   mayTakeOver: coordinator('storage/replica/handover', true),
+  isHandedBack: coordinator('storage/replica/handover', false),
   isTransferred: coordinator('storage/replica/transfer', true),
   isConfirmedOff: coordinator('storage/replica/unreachable-node', true),
   hasVanished: coordinator('storage/replica/unreachable-node', false),
