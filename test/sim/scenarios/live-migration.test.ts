@@ -100,3 +100,19 @@ it('keeps the guest on the source if DRBD demotes the target during the copy', (
     expect([...host(source).vms.guests.values()][0]).toBe(guest)
     expect(isWriting('web')).toBe(true)
   }))
+
+it('does not call a VM Ready while its target fails to take it over', () =>
+  runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until, wait }) => {
+    const source = await createVm('web', 3)
+    const vm = () => state().virtualMachines.get('web')!.status
+    const ready = () => vm().conditions.find(({ type }) => type === 'Ready')
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
+    await until(() => host(source).vms.guests.size === 0, 1)
+    const startAgent = faults.killAgent(vm().targetNode)
+    await wait(5_000)
+    expect(ready()).toMatchObject({ status: 'False', reason: 'Paused' })
+
+    startAgent()
+    await until(() => isWriting('web') && ready()?.status === 'True')
+  }))

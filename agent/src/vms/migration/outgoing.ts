@@ -91,7 +91,10 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         signal.throwIfAborted()
         const refusal = KeelsonError.from(error)
         if (isOver(refusal, clock.now() - begin)) throw refusal
-        tell(uid, departure, { is: 'UnderWay', message: `waits: ${refusal.message}` })
+
+        // Once the guest has left, nobody is known to run it. "paused" makes the VM not Ready.
+        const state = word === 'expect' ? 'waits' : `paused unless ${peer.node} has taken over`
+        tell(uid, departure, { is: 'UnderWay', message: `${state}: ${refusal.message}` })
         await sleep(clock, backoffMs(failures, RETRY, rng), signal)
       }
   }

@@ -5,7 +5,7 @@ import type {
   VirtualMachine,
   VirtualMachinePhase,
 } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import type { StateView, VmRecord } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
 import { whyCannotWrite } from '../../common/volume-outage.ts'
 import { failoverDelayMs } from './failover-delay.ts'
@@ -49,7 +49,7 @@ export function engineConditions(
 }
 
 const READY: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
-/** Engines report a paused guest as Running, with such a message. */
+/** Engines report a paused guest as Running or Migrating, with such a message. */
 const PAUSED = /(^|: )paused /
 
 /** Explains what a VM on an unreachable node is waiting for. */
@@ -82,7 +82,7 @@ const DISK_UNAVAILABLE = 'DiskUnavailable'
 /** Only the VM's own node knows: a peer whose agent is down may still serve the data. */
 function unusableDisk(
   state: StateView,
-  { status }: VirtualMachine,
+  { foundGuest, status }: VmRecord,
   phase: VirtualMachinePhase,
 ): Found | undefined {
   if (!status.engine || !READY.has(phase)) return undefined
@@ -90,10 +90,16 @@ function unusableDisk(
   for (const { volume } of status.disks) {
     const own = state.volumes.get(volume)?.status.replicas.find(({ node }) => node === status.node)
     const obstacle = own && whyCannotWrite(own)
-    if (obstacle !== undefined) {
-      const message = `volume ${volume} is unavailable: ${obstacle}`
-      return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message }
+    if (obstacle === undefined) continue
+
+    const problem = `volume ${volume} is unavailable: ${obstacle}`
+    if (!foundGuest) {
+      return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message: problem }
     }
+
+    // No node reports on disks that the guest got after the backup.
+    const message = `its guest may use disks that the restored cluster state lacks, and could not start again: ${problem}`
+    return { type: 'Ready', status: 'Unknown', reason: DISK_UNAVAILABLE, message }
   }
   return undefined
 }
@@ -111,7 +117,7 @@ export function hasStaleDiskCondition(state: StateView, name: string): boolean {
 
 function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {
   const type = 'Ready'
-  if (phase === 'Running' && PAUSED.test(engine.message))
+  if (READY.has(phase) && PAUSED.test(engine.message))
     return { type, status: 'False', reason: 'Paused', message: engine.message }
   const isElsewhere = engine.node !== '' && engine.node !== node && engine.phase === 'Running'
   const elsewhere = isElsewhere ? `${engine.name} reports the VM on ${engine.node}` : ''
