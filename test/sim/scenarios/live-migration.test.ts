@@ -116,3 +116,27 @@ it('does not call a VM Ready while its target fails to take it over', () =>
     startAgent()
     await until(() => isWriting('web') && ready()?.status === 'True')
   }))
+
+it('says why the dead target of a cancelled migration is not outvoted', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { createVm, faults, host, isWriting, run, state, until } = scenario
+    const source = await createVm('web', 2)
+    const vm = () => state().virtualMachines.get('web')!.status
+    const { replicas } = state().volumes.get('web-root')!.status
+    const fromNode = replicas.find(({ role }) => role === 'TieBreaker')!.node
+
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+    const { targetNode } = vm()
+    await until(() => host(source).vms.guests.size === 0, 1)
+
+    // Until the new tiebreaker connects, the source has only two of four votes.
+    const powerOn = faults.powerOff(targetNode)
+    await run('CancelOperation', { name })
+    await run('MoveReplica', { volume: 'web-root', fromNode, toNode: '', toPool: '' })
+
+    const explanation = /may still run the VM: .* may have writes .*confirm-off/
+    await until(() => vm().conditions.some(({ message }) => explanation.test(message)))
+    powerOn()
+    await until(() => isWriting('web'))
+  }))

@@ -7,7 +7,7 @@ import { whyMembershipFrozen } from '../../storage/replica/membership.ts'
 import { decideAttachVolume, isReplicated } from '../../storage/volume/attach.ts'
 import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { offlineHolderOf } from './quorum-failover.ts'
+import { offlineHolderOf, whyNoQuorumFailover } from './quorum-failover.ts'
 
 type Found = Omit<Condition, 'lastTransitionAt'>
 
@@ -53,7 +53,10 @@ export function withStartObstacle(
 
   const holder = offlineHolderOf(state, vm)
   if (holder === undefined) return condition
-  const message = `${holder} is offline and may still run the VM; if it is off: keelson node confirm-off ${holder}`
+
+  // The wait ends under the same conditions as a failover from that node.
+  const obstacle = whyNoQuorumFailover(state, { ...vm, status: { ...vm.status, node: holder } })
+  const message = `${holder} is offline and may still run the VM${obstacle ? `: ${obstacle}` : ''}; if it is off: keelson node confirm-off ${holder}`
   return { ...condition, message }
 }
 
