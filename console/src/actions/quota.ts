@@ -43,7 +43,7 @@ export function applyFormToQuota(
   return {
     ...rest,
     ...(cpus.trim() && { cpuMillis: parseCount(cpus) * 1000 }),
-    ...(memory.trim() && { memoryBytes: parseSizeInput(memory, 'capacity') }),
+    ...(memory.trim() && { memoryBytes: parseSizeInput(memory, 'memory') }),
     ...(storage.trim() && { storageBytes: parseSizeInput(storage, 'capacity') }),
     ...(machines.trim() && { virtualMachines: parseCount(machines) }),
   }

@@ -37,7 +37,7 @@ function Parts({ of: network }: { readonly of: Network }) {
           ['MTU', `${count(status.mtuBytes)} bytes`],
           ['Available on', `${count(status.reachableNodeCount)} nodes`],
           ['DNS servers', dns.length > 0 ? dns.join(', ') : 'none'],
-          ['Tenant', meta.tenant ?? 'operator'],
+          ['Tenant', meta.tenant ?? 'administrator'],
           ...(spec.sharedWithChildren ? [['Shared', 'with descendant tenants'] as const] : []),
           ...(spec.isolatePorts ? [['VMs', 'reach only the gateway'] as const] : []),
           ...(spec.allowSpoofing ? [['Allowed sources', 'any address'] as const] : []),

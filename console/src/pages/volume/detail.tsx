@@ -46,7 +46,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
               {written !== undefined && `, ${bytes(written)} written`}
             </span>,
           ],
-          ['Tenant', meta.tenant ?? 'operator'],
+          ['Tenant', meta.tenant ?? 'administrator'],
           ['Used by', <UsedBy key="used" of={volume} />],
           ['Placement', <PlacementLink key="place" kind="volume" name={meta.name} />],
           ...(spec.storageClass ? [['Class', spec.storageClass] as const] : []),
