@@ -37,13 +37,12 @@ const ADAPT = String.raw`
     >/etc/containerd/conf.d/lab.toml
   printf '%s\n' 'apiVersion: kubelet.config.k8s.io/v1beta1' 'kind: KubeletConfiguration' 'oomScoreAdj: 0' \
     'evictionHard: { nodefs.available: 0%, imagefs.available: 0% }' >/etc/kubelet.conf.d/lab.conf
-  systemctl daemon-reexec`
 
-/** After a node's setup: hides the pretended modules without a mount namespace for the agent. */
-export const SHARE_AGENT_MOUNTS = `rm -f /etc/systemd/system/keelson-.service.d/lab.conf
-  mount -t tmpfs none /sys/module
-  systemctl daemon-reload
-  systemctl restart keelson-agent`
+  # The agent must neither see the pretended modules nor have a mount namespace.
+  printf '[Service]\nExecStartPre=rm -rf /sys/module/drbd /sys/module/openvswitch\n' |
+    install -D -m 644 /dev/stdin /etc/systemd/system/keelson-agent.service.d/lab.conf
+  rm -r /etc/systemd/system/keelson-.service.d
+  systemctl daemon-reexec`
 
 /** Boots the servers. */
 export async function startPlatformContainers(names: readonly string[]): Promise<Containers> {

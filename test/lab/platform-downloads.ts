@@ -1,17 +1,27 @@
 /** Builds a directory for `platform install --from`, with other builds of the upstream files. */
 import { mkdir } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { KUBERNETES_VERSION, PAUSE_IMAGE, PINS } from '../../cli/src/servers/index.ts'
 import { runCommand } from '../kubernetes/node/command.ts'
 import { type ImageSpec, saveImage } from '../kubernetes/node/images.ts'
 import { BUSYBOX, PAUSE, programImage, sidecarImages } from '../kubernetes/node/stand-ins.ts'
+import { POSTGRES } from '../kubernetes/operators/apps/cloudnative-pg.ts'
+import { suppliedFluxImages } from '../kubernetes/operators/flux.ts'
 import { suppliedPart } from '../kubernetes/operators/supplied-parts.ts'
 import { kubernetesProgram } from '../kubernetes/programs.ts'
 
 const CONTAINERD = ['containerd', 'containerd-shim-runc-v2', 'ctr']
+const ETCD = ['etcd', 'etcdctl', 'etcdutl']
 
 /** The programs that KEELSON_PARTS must have. */
-export const PLATFORM_PARTS: readonly string[] = [...CONTAINERD, 'etcd', 'kube-router']
+export const PLATFORM_PARTS: readonly string[] = [
+  ...CONTAINERD,
+  ...ETCD,
+  'kube-router',
+  'cnpg-manager',
+  'metallb-controller',
+  'metallb-speaker',
+]
 
 const NETWORK_TOOLS = {
   debian: ['ipset', 'iptables'],
@@ -51,7 +61,8 @@ export async function buildDownloads(directory: string): Promise<void> {
     pack() { tar -I 'gzip -1' -chf "$@"; }
     pack ${pinnedName('cni')} -C /usr/lib/cni bridge host-local loopback
     pack ${pinnedName('containerd')} -C ${suppliedPart('.')} --transform 's,^,bin/,' ${CONTAINERD.join(' ')}
-    pack ${pinnedName('etcd')} -C ${suppliedPart('.')} --transform 's,^,release/,' etcd
+    pack ${pinnedName('etcd')} -C ${suppliedPart('.')} --transform 's,^,release/,' ${ETCD.join(' ')}
+    pack ${pinnedName('helm')} -C ${dirname(await kubernetesProgram('helm'))} --transform 's,^,linux-amd64/,' helm
     sha256sum ${PINS.map(({ url }) => basename(url)).join(' ')} >SHA256SUMS`
   await runCommand('bash', ['-ec', script], { cwd: directory })
 
@@ -68,6 +79,16 @@ export async function buildDownloads(directory: string): Promise<void> {
     { ...PAUSE, name: PAUSE_IMAGE },
     COREDNS,
     BUSYBOX,
+    ...suppliedFluxImages(),
+    ...['controller', 'speaker'].map((name) =>
+      programImage(`quay.io/metallb/${name}:v0.16.1`, suppliedPart(`metallb-${name}`)),
+    ),
+    {
+      name: 'ghcr.io/cloudnative-pg/cloudnative-pg:1.30.0',
+      files: { '/operator/manager_amd64': suppliedPart('cnpg-manager') },
+      script: 'ln -s operator/manager_amd64 manager',
+    },
+    POSTGRES,
   ]
   for (const image of images)
     await saveImage(join(directory, 'images', `${basename(image.name).split(':')[0]}.tar`), image)

@@ -56,6 +56,13 @@ export function createKubectl(
       await rm(directory, { recursive: true })
     }
   }
+  return kubectlThrough((program, args, files) =>
+    files ? withFiles(program, args, files) : call(program, args),
+  )
+}
+
+/** Leads to the cluster against which `call` runs a program. */
+export function kubectlThrough(call: Kubectl['runOther']): Kubectl {
   return {
     run: (...args) => call('kubectl', args),
     async list(kinds, ...args) {
@@ -66,8 +73,8 @@ export function createKubectl(
       if (objects.length === 0) return
       const text = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: objects })
       const line = ['apply', '--server-side', '--field-manager', owner, '--filename', 'list.json']
-      await withFiles('kubectl', line, { 'list.json': text })
+      await call('kubectl', line, { 'list.json': text })
     },
-    runOther: withFiles,
+    runOther: call,
   }
 }

@@ -10,17 +10,24 @@ const BUNDLES = fileURLToPath(new URL('../../../bundles/', import.meta.url))
 const read = (name: string) => readFileSync(`${BUNDLES}${name}.yaml`, 'utf8')
 const settings = { 'root-host': 'example.org', 'keelson-registry': 'registry.example' }
 
-it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted'])('%s is whole', (name) => {
-  const bundle = loadBundle(name, read)
-  const enable = [...bundle.components.keys()]
-  const chosen = selectComponents(bundle, { ...NO_BUNDLE_OPTIONS, enable, settings })
-  expect(chosen).toHaveLength(bundle.components.size)
-  const seen = new Set<string>()
-  for (const { component, dependsOn } of chosen) {
-    expect(dependsOn.filter((other) => !seen.has(other))).toEqual([])
-    seen.add(component.name)
-  }
-})
+it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted', 'platform'])(
+  '%s is whole',
+  (name) => {
+    const bundle = loadBundle(name, read)
+    const enable = [...bundle.components.keys()]
+    const chosen = selectComponents(bundle, {
+      ...NO_BUNDLE_OPTIONS,
+      enable,
+      settings: name === 'platform' ? {} : settings,
+    })
+    expect(chosen).toHaveLength(bundle.components.size)
+    const seen = new Set<string>()
+    for (const { component, dependsOn } of chosen) {
+      expect(dependsOn.filter((other) => !seen.has(other))).toEqual([])
+      seen.add(component.name)
+    }
+  },
+)
 
 it('has the operators of all apps in a platform', () => {
   const { components } = loadBundle('paas-full', read)

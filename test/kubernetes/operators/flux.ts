@@ -1,4 +1,5 @@
 /** The images and the chart mirror with which the test node can install Flux and cert-manager. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ChartRepository, startChartRepository } from '../chart-repository.ts'
 import { startContainer } from '../containers.ts'
@@ -37,6 +38,13 @@ export const BUNDLE_PARTS: readonly string[] = [...Object.keys(IMAGES), 'flux-ma
 /** Imports the images of `distro-hosted` and of one optional component. */
 export async function addBundleImages(node: TestNode): Promise<void> {
   for (const [part, name] of Object.entries(IMAGES)) await addImage(node, imageOf(part, name))
+}
+
+/** The images of Flux alone; empty unless KEELSON_PARTS has all its programs. */
+export function suppliedFluxImages(): ImageSpec[] {
+  const flux = Object.entries(IMAGES).filter(([, name]) => name.includes('fluxcd/'))
+  const isSupplied = flux.every(([part]) => existsSync(suppliedPart(part)))
+  return isSupplied ? flux.map(([part, name]) => imageOf(part, name)) : []
 }
 
 function imageOf(part: string, name: string): ImageSpec {

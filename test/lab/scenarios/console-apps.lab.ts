@@ -55,12 +55,9 @@ it('creates, changes and deletes an app by its forms, and by their copied comman
     (await ask('cluster token create --user lee --role admin')).token,
   )
   await admin.visit('tenants/bank')
-  await admin.dialog.page().getByRole('button', { name: 'More' }).last().click()
+  await admin.page.getByRole('button', { name: 'More', exact: true }).last().click()
   await admin.open('Download kubeconfig', { 'API server URL': driver.kubernetes.server })
-  const [download] = await Promise.all([
-    admin.dialog.page().waitForEvent('download'),
-    admin.submit(),
-  ])
+  const [download] = await Promise.all([admin.page.waitForEvent('download'), admin.submit()])
   expect(await kubectl('--kubeconfig', await download.path(), 'get', 'quota')).toContain(
     'tenant-quota',
   )

@@ -1,131 +1,105 @@
 /**
- * `platform install` with real kubeadm, containerd, etcd and kube-router: on one server and
- * then a worker, followed by `platform remove`.
+ * The life of `platform install` with real kubeadm, containerd, etcd, kube-router, MetalLB and
+ * CloudNativePG: on one server, then on three. Each test continues where the previous one ended.
  */
-import { readFile, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { renderNatRules } from '../../../cli/src/servers/index.ts'
 import { quantityOrZero } from '../../../kubernetes/src/api-server/index.ts'
-import { type ImageSpec, saveImage } from '../../kubernetes/node/images.ts'
-import { CNPG_MANIFEST, POSTGRES } from '../../kubernetes/operators/apps/cloudnative-pg.ts'
-import { lacksParts, suppliedPart } from '../../kubernetes/operators/supplied-parts.ts'
-import { kubernetesProgram } from '../../kubernetes/programs.ts'
-import { installTools } from '../../suites/packages.ts'
-import type { CommandResult, Containers } from '../containers.ts'
-import { SHARE_AGENT_MOUNTS, startPlatformContainers } from '../platform-containers.ts'
-import { buildDownloads, PLATFORM_PARTS } from '../platform-downloads.ts'
+import { lacksCharts, lacksParts } from '../../kubernetes/operators/supplied-parts.ts'
+import { DETACH } from '../fresh-containers.ts'
+import { withFlux } from '../platform-charts.ts'
+import { PLATFORM_PARTS } from '../platform-downloads.ts'
+import { assemble } from './counter.ts'
+import {
+  attempt,
+  connectNat,
+  expectReach,
+  keelson,
+  kubectl,
+  reachable,
+  reachesFromVm,
+  SLOWLY,
+  save,
+  site,
+  startPod,
+  startSite,
+} from './platform-site.ts'
 
-const INSTALL = 'platform install -f platform.yaml --yes --timeout 4m'
-const SETUP = '--emulation --yes --timeout 4m'
-const SLOWLY = { interval: 3_000, timeout: 180_000 }
+const YES = '--yes --timeout 4m'
+const INSTALL = `platform install --domain example.org --addresses 192.0.2.200-192.0.2.220 -f lab.yaml ${YES}`
+const SETUP = `--emulation ${YES}`
+const DATABASE = 'tenant-shop/Postgres/db'
+const POSTGRES = `
+apiVersion: apps.cozystack.io/v1alpha1
+kind: Postgres
+metadata: { name: db }
+spec:
+  version: v15
+  replicas: 1
+  size: 400Mi
+  vmAccess: true
+  users: { ann: {} }
+  databases: { shop: { roles: { admin: [ann] } } }`
 
-let site: Containers
+const resources = new AsyncDisposableStack()
+const status = () => keelson('cluster status')
+const addNode = (name: string) =>
+  keelson(`node add ${site.server(name).url} --pool-directory /mnt/${name} ${SETUP}`)
+const credentials = async () =>
+  JSON.parse(await keelson(`app credentials show ${DATABASE} -o json`))
+const saveAdminConfig = async () => save('admin.conf', await keelson('platform kubeconfig show'))
 
-function stdoutOf({ code, stderr, stdout }: CommandResult): string {
-  expect(code, stderr).toBe(0)
-  return stdout
+async function psql(sql: string): Promise<string> {
+  const { endpoints, secrets } = await credentials()
+  const url = `postgres://ann:${secrets['postgres-db-credentials'].ann}@${endpoints[0]}/shop`
+  return kubectl(`-n tenant-shop exec postgres-db-1 -- psql -qAt ${url} -c '${sql}'`)
 }
 
-const attempt = (line: string, killAt?: RegExp) => site.run(line.split(' '), killAt)
-const keelson = async (line: string) => stdoutOf(await attempt(line))
-const save = (name: string, text: string) => writeFile(join(site.directory, name), text)
-
-async function kubectl(line: string, config = 'admin.conf'): Promise<string> {
-  const script = `${await kubernetesProgram('kubectl')} --kubeconfig ${config} ${line}`
-  return stdoutOf(await site.exec(['sh', '-c', script])).trim()
+async function expectOrders(): Promise<void> {
+  await expect
+    .poll(() => psql('select count(*) from orders'), { interval: 10_000, timeout: 300_000 })
+    .toBe('100')
 }
 
-/** Starts a web server in a tenant's namespace, and returns its address and port. */
-async function startPod(
-  tenant: string,
-  name: string,
-  nodeName: string,
-  labels: object = {},
-): Promise<string> {
-  const command = ['sh', '-c', 'trap exit TERM; httpd -f -p 8080 & wait']
-  const spec = {
-    nodeName,
-    containers: [{ name, image: 'busybox', imagePullPolicy: 'Never', command }],
-  }
-  await save(
-    'pod.json',
-    JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name, labels }, spec }),
-  )
-  await expect.poll(() => kubectl(`-n tenant-${tenant} apply -f pod.json`), SLOWLY).toContain(name)
+/** The guest of counter.s has never restarted, has read back each write, and still writes. */
+async function expectGuestWriting(): Promise<void> {
+  const sector = 'dd if=/run/keelson/volumes/root skip=1 count=1 iflag=direct | od -An -tu4 -N12'
+  const read = async () => (await site.server('a').ok(sector)).split(/\s+/).map(Number)
 
-  const ready = `wait pod/${name} --for condition=Ready --timeout 3m -o jsonpath={.status.podIP}`
-  return `${await kubectl(`-n tenant-${tenant} ${ready}`)} 8080`
+  const [count, surprises, bootCount] = await read()
+  expect({ bootCount, surprises }).toEqual({ bootCount: 0, surprises: 0 })
+  await expect.poll(async () => (await read())[0], SLOWLY).toBeGreaterThan(count!)
 }
 
-/** The targets to which a tenant's pod `web` can connect. */
-async function reachable(tenant: string, targets: readonly string[]): Promise<string[]> {
-  const probes = targets.map((target) => `(! nc -w 3 ${target} -e true || echo ${target}) &`)
-  const open = await kubectl(`-n tenant-${tenant} exec web -- sh -c '${probes.join(' ')} wait'`)
-  return targets.filter((target) => open.split('\n').includes(target))
-}
+describe.skipIf(lacksParts('platform', ...PLATFORM_PARTS) || lacksCharts('platform'))(
+  'platform',
+  () => {
+    beforeAll(() => startSite(resources))
+    afterAll(() => resources.disposeAsync())
 
-async function expectReach(
-  tenant: string,
-  open: readonly string[],
-  closed: readonly string[],
-): Promise<void> {
-  // Policies take a moment to admit a new pod, but must never admit too much.
-  await expect.poll(() => reachable(tenant, open), SLOWLY).toEqual(open)
-  expect(await reachable(tenant, closed)).toEqual([])
-}
+    describe('the installation', installation)
+    describe('one server', oneServer)
+    describe('two servers', twoServers)
+    describe('three servers', threeServers)
+  },
+)
 
-async function installCloudNativePg(): Promise<void> {
-  const manifest = await readFile(suppliedPart(CNPG_MANIFEST), 'utf8')
-  const operator: ImageSpec = {
-    name: /image: (ghcr\S+)/.exec(manifest)![1]!,
-    files: { '/operator/manager_amd64': suppliedPart('cnpg-manager') },
-    script: 'ln -s operator/manager_amd64 manager',
-  }
-  for (const image of [operator, POSTGRES]) {
-    await saveImage(join(site.server('a').root, 'srv/image.tar'), image)
-    await site
-      .server('a')
-      .ok('/opt/keelson-kubernetes/bin/ctr -n k8s.io images import /srv/image.tar')
-  }
-
-  const adapted = manifest
-    .replace('imagePullPolicy: Always', 'imagePullPolicy: Never')
-    .replace('cpu: 100m', 'cpu: "1"')
-  await save('cnpg.yaml', adapted)
-  await kubectl('apply --server-side -f cnpg.yaml')
-  await kubectl('-n cnpg-system rollout status deployment --timeout 3m')
-}
-
-const isSkipped = lacksParts('platform', ...PLATFORM_PARTS, CNPG_MANIFEST, 'cnpg-manager')
-
-describe.skipIf(isSkipped)('platform', () => {
-  const guests = () => site.server('a').ok('pgrep -f "^[^ ]*qemu-system.*guest="')
-  let guestBefore: string
-
-  beforeAll(async () => {
-    installTools(['test/kubernetes/node'])
-    site = await startPlatformContainers(['a', 'b', 'c'])
-    await buildDownloads(join(site.directory, 'downloads'))
-    await save(
-      'platform.yaml',
-      '{ domain: example.org, from: downloads, checksums: downloads/SHA256SUMS, storage-class: local }',
-    )
-  })
-  afterAll(() => site?.stop())
-
-  it('starts from one server with a VM and the NAT rules', async () => {
+function installation(): void {
+  it('starts from one server with a VM that writes', async () => {
     const a = site.server('a')
     await keelson(`cluster init ${a.url} --uplink none --pool-directory /mnt/a ${SETUP}`)
-    await writeFile(join(a.root, 'etc/keelson/nat.nft'), renderNatRules(['192.0.2.0/24'], false))
-    await a.ok(String.raw`nft -f /etc/keelson/nat.nft
+    await connectNat('a')
+    await keelson('volume create root --size 16MiB')
+    await writeFile(join(a.root, 'srv/counter'), assemble(site.directory, 'counter'))
+    await a.ok(String.raw`dd if=/srv/counter of=/run/keelson/volumes/root conv=nocreat,fsync
       printf 'cgroup_controllers = []\nnamespaces = []\nremember_owner = 0\n' >>/etc/libvirt/qemu.conf
       systemctl restart libvirtd`)
 
-    await a.ok(SHARE_AGENT_MOUNTS)
-    await keelson('vm create idle --cpu 1 --memory 1GiB --no-default-network --timeout 3m')
-    await expect.poll(guests, SLOWLY).not.toBe('')
-    guestBefore = await guests()
+    await keelson(
+      'vm create counter --cpu 1 --memory 1GiB --volume root --no-default-network --timeout 3m',
+    )
+    await expectGuestWriting()
   })
 
   it('reports all obstacles before any change', async () => {
@@ -155,6 +129,7 @@ describe.skipIf(isSkipped)('platform', () => {
       'the pod network',
       'the CSI driver',
       'waiting for Kubernetes',
+      'applying the bundle',
     ]
     for (const step of steps) {
       const { code, stderr } = await attempt(INSTALL, new RegExp(step))
@@ -163,56 +138,152 @@ describe.skipIf(isSkipped)('platform', () => {
   })
 
   it('repeats a kubeadm run whose end was not recorded', async () => {
-    await site.server('a').ok('rm -f /etc/keelson-kubernetes/joined')
-    expect(await keelson(INSTALL)).toContain('Kubernetes is ready')
-    await save('admin.conf', await keelson('platform kubeconfig'))
+    const a = site.server('a')
+    await a.ok('rm -f /etc/keelson-kubernetes/joined')
+    expect(await withFlux(a, keelson(INSTALL))).toContain('Kubernetes is ready')
+    await saveAdminConfig()
   })
 
-  it("runs a tenant's PostgreSQL on a Keelson volume", async ({ annotate }) => {
-    await installCloudNativePg()
+  it("runs a tenant's PostgreSQL on a Keelson volume", async () => {
+    await save('postgres.yaml', POSTGRES)
     await keelson('tenant create shop')
     await save('shop.conf', await keelson('tenant kubeconfig shop'))
-    const spec = {
-      version: 'v15',
-      replicas: 1,
-      size: '400Mi',
-      users: { ann: {} },
-      databases: { shop: { roles: { admin: ['ann'] } } },
-    }
-    await save(
-      'postgres.yaml',
-      JSON.stringify({
-        apiVersion: 'apps.cozystack.io/v1alpha1',
-        kind: 'Postgres',
-        metadata: { name: 'db' },
-        spec,
-      }),
-    )
     await kubectl('apply -f postgres.yaml', 'shop.conf')
 
-    await keelson('app wait tenant-shop/Postgres/db --timeout 4m')
-    const { endpoints, secrets } = JSON.parse(
-      await keelson('app credentials tenant-shop/Postgres/db -o json'),
-    )
-    const url = `postgres://ann:${secrets['postgres-db-credentials'].ann}@${endpoints[0]}/shop`
-    const sql = 'create table orders as select generate_series(1, 100); select count(*) from orders'
-    expect(await kubectl(`-n tenant-shop exec postgres-db-1 -- psql -qAt ${url} -c '${sql}'`)).toBe(
-      '100',
-    )
-    await annotate(
-      await site
-        .server('a')
-        .ok('grep VmRSS /proc/$(systemctl show -P MainPID keelson-kubernetes)/status'),
-    )
+    await keelson(`app wait ${DATABASE} --timeout 4m`)
+    await psql('create table orders as select generate_series(1, 100)')
+    await expectOrders()
+    await expectGuestWriting()
   })
 
-  it('joins a node that was added later', async () => {
-    await keelson(`node add ${site.server('b').url} --pool-directory /mnt/b ${SETUP}`)
-    expect((await attempt(INSTALL)).stderr).toContain('b: keelson-agent is stopped or has its own')
+  it('needs under 400 MiB for the layer and the CSI sidecars', async ({ annotate }) => {
+    const sizes = await site
+      .server('a')
+      .ok(
+        'ps -o rss= $(systemctl show -P MainPID keelson-kubernetes) $(pgrep -f "^/program .*csi-address")',
+      )
+    const sizesMiB = sizes.split(/\s+/).map((kib) => Math.round(Number(kib) / 1_024))
+    await annotate(`resident MiB: ${sizesMiB.join(', ')}`)
 
-    await site.server('b').ok(SHARE_AGENT_MOUNTS)
-    await keelson(INSTALL)
+    expect(sizesMiB).toHaveLength(5)
+    expect(sizesMiB.reduce((sum, size) => sum + size)).toBeLessThan(400)
+  })
+}
+
+function oneServer(): void {
+  it('enables an operator', async () => {
+    expect((await attempt('platform enable mongo-operator')).stderr).toContain('is not a component')
+    await withFlux(site.server('a'), keelson('platform enable mongodb-operator'))
+    expect(await kubectl('-n cozy-mongodb-operator get configmaps')).toContain('installed')
+  })
+
+  it('renews the certificates', async () => {
+    const a = site.server('a')
+    const serial = () =>
+      a.ok('openssl s_client -connect 192.0.2.11:6443 </dev/null | openssl x509 -noout -serial')
+    const scheduler = () => a.ok('pgrep -x kube-scheduler')
+    const [oldSerial, oldScheduler] = [await serial(), await scheduler()]
+
+    await a.ok('systemctl start keelson-kubernetes-certificates')
+    await expect.poll(scheduler, SLOWLY).not.toBe(oldScheduler)
+    await expect.poll(serial, SLOWLY).not.toBe(oldSerial)
+    await expect.poll(() => kubectl('get --raw /readyz'), SLOWLY).toBe('ok')
+  })
+
+  it('unmounts volumes as at a shutdown, and reports the outage while the VM runs on', async () => {
+    const a = site.server('a')
+    await a.ok('systemctl start keelson-state-backup keelson-kubernetes-backup')
+    expect(await keelson('cluster shutdown --dry-run')).toContain('Power off a')
+
+    await a.ok('systemctl stop kubelet keelson-kubernetes-pods')
+    expect(await a.ok('ps -eo comm; cat /proc/mounts')).not.toMatch(/^postgres|globalmount/m)
+    await expect.poll(status, { ...SLOWLY, interval: 10_000 }).toContain('Kubernetes layer is down')
+    await keelson('volume create during-outage --size 16MiB')
+    await expectGuestWriting()
+  })
+
+  it("removes Kubernetes, and keeps the database's volume", async () => {
+    expect(await keelson('platform remove --dry-run')).toMatch(/volume\/\S+ is kept/)
+    await keelson('platform remove --yes')
+
+    expect(
+      await site.server('a').ok('ps -eo comm; nft list ruleset; ip link; ipset list -n'),
+    ).not.toMatch(/kube|containerd|postgres/i)
+    expect(await status()).not.toContain('Kubernetes')
+    expect(await keelson('platform remove --yes')).toBe('Nothing to remove.\n')
+  })
+
+  it('installs again from the hourly backup, with the same rows and password', async () => {
+    const a = site.server('a')
+    const backup = await a.ok('ls -t /var/backups/keelson-kubernetes/hour-* | head -n 1')
+    await keelson(`${INSTALL} --restore ${a.root}${backup}`)
+    await saveAdminConfig()
+    await expectOrders()
+  })
+}
+
+function twoServers(): void {
+  it('joins a node when it is added', async () => {
+    await addNode('b')
+    await connectNat('b', `${await site.server('a').ok('cat /etc/keelson/nat.nft')}\n`)
     expect(await kubectl('get node b')).toMatch(/b +Ready +<none>/)
+  })
+
+  it("admits only the tenant's own router to its database, through either node", async () => {
+    await keelson('tenant create bank')
+    await keelson(
+      'network create nat --physical nat --bridge br-nat --subnet 198.19.255.0/24 --share',
+    )
+    const routers: Record<string, string> = {}
+    for (const tenant of ['shop', 'bank']) {
+      await keelson(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
+      const created = await keelson(
+        `router create exit --network lan --external-network nat --tenant ${tenant} -o json`,
+      )
+      routers[tenant] = JSON.parse(created).router.status.exitAddress
+    }
+
+    const target = (await credentials()).endpoints.find((one: string) =>
+      one.startsWith('192.0.2.2'),
+    )
+    const service = await kubectl(
+      '-n tenant-shop get service postgres-db-vms -o jsonpath={.spec.clusterIP}',
+    )
+    const pod = await kubectl('-n tenant-shop get pod postgres-db-1 -o jsonpath={.status.podIP}')
+
+    for (const gateway of ['a', 'b']) {
+      await expect.poll(() => reachesFromVm(gateway, routers.shop!, target), SLOWLY).toBe(true)
+      for (const closed of [target, `${service}:5432`, `${pod}:5432`])
+        expect(await reachesFromVm(gateway, routers.bank!, closed), closed).toBe(false)
+    }
+  })
+
+  it('answers the workstation only at the address of `external`', async () => {
+    const connects = async (address: string) =>
+      (await site.exec(['timeout', '3', 'bash', '-c', `</dev/tcp/${address}/5432`])).code === 0
+
+    await keelson(`app update ${DATABASE} --set external=true`)
+    await expect.poll(() => connects('192.0.2.201'), SLOWLY).toBe(true)
+    expect(await connects('192.0.2.200')).toBe(false)
+  })
+
+  it('isolates tenants from each other and from the nodes', async () => {
+    await keelson('tenant create shop-dev')
+    const shop = await startPod('shop', 'web', 'a')
+    const shared = await startPod('shop', 'shared', 'a', { 'cozystack.io/service': 'etcd' })
+    const child = await startPod('shop-dev', 'web', 'b')
+    const bank = await startPod('bank', 'web', 'a')
+    const farBank = await startPod('bank', 'far', 'b')
+    const database = 'postgres-db-rw.tenant-shop.svc.cluster.local 5432'
+    const nodes = [22, 179, 2379, 2480, 7443, 10_250].map((port) => `192.0.2.11 ${port}`)
+    nodes.push('192.0.2.12 22', '10.244.0.1 22', '192.0.2.200 5432')
+
+    await expectReach('bank', [bank, farBank], [shop, shared, child, database, ...nodes])
+    await expectReach('shop', [shop, child, database, '192.0.2.13 22'], [bank, farBank, ...nodes])
+    await expectReach('shop-dev', [shared], [shop, bank, farBank, database, ...nodes])
+
+    await site.server('a').ok('nft delete table inet keelson-kubernetes')
+    await expect.poll(() => reachable('bank', nodes), SLOWLY).toEqual([])
   })
 
   it("resizes the placeholder for the VMs' memory in place", async () => {
@@ -232,52 +303,95 @@ describe.skipIf(isSkipped)('platform', () => {
     await keelson('vm stop two --force')
     await expect.poll(granted, SLOWLY).toBe(before)
     expect(await field('.metadata.uid')).toBe(uid)
+    await keelson('vm stop one --force')
+  })
+}
+
+function threeServers(): void {
+  const storeMembers = async () =>
+    (await site.server('b').ok('/etc/keelson-kubernetes/etcdctl member list'))
+      .match(/(?<=started, )\w+/g)
+      ?.sort()
+
+  it('grows the control plane with the coordinators', async () => {
+    for (const name of ['b', 'c']) await keelson(`cluster coordinator add ${site.server(name).url}`)
+    await addNode('c')
+
+    expect((await kubectl('get nodes')).match(/ Ready +control-plane/g)).toHaveLength(3)
+    expect(await storeMembers()).toEqual(['a', 'b', 'c'])
+    expect(await status()).toContain('Kubernetes control plane: yes')
   })
 
-  it('isolates tenants from each other and from the nodes', async () => {
-    for (const name of ['bank', 'shop-dev']) await keelson(`tenant create ${name}`)
-    const shop = await startPod('shop', 'web', 'a')
-    const shared = await startPod('shop', 'shared', 'a', { 'cozystack.io/service': 'etcd' })
-    const child = await startPod('shop-dev', 'web', 'b')
-    const bank = await startPod('bank', 'web', 'a')
-    const farBank = await startPod('bank', 'far', 'b')
-    const database = 'postgres-db-rw.tenant-shop.svc.cluster.local 5432'
-    const nodes = [22, 179, 2379, 2479, 7443, 10_250].map((port) => `192.0.2.11 ${port}`)
-    nodes.push('192.0.2.12 22', '10.244.0.1 22')
-
-    await expectReach('bank', [bank, farBank], [shop, shared, child, database, ...nodes])
-    await expectReach('shop', [shop, child, database, '192.0.2.13 22'], [bank, farBank, ...nodes])
-    await expectReach('shop-dev', [shared], [shop, bank, farBank, database, ...nodes])
-
-    await site.server('a').ok('nft delete table inet keelson-kubernetes')
-    await expect.poll(() => reachable('bank', nodes), SLOWLY).toEqual([])
-  })
-
-  it('renews the certificates', async () => {
+  it('upgrades nodes that are recorded as older, without restarting the database', async () => {
     const a = site.server('a')
-    const serial = () =>
-      a.ok('openssl s_client -connect 192.0.2.11:6443 </dev/null | openssl x509 -noout -serial')
-    const scheduler = () => a.ok('pgrep -x kube-scheduler')
-    const [oldSerial, oldScheduler] = [await serial(), await scheduler()]
+    const pids = async () =>
+      (
+        await a.ok('pgrep -ox postgres; systemctl show -P MainPID kubelet keelson-kubernetes-etcd')
+      ).split(/\s+/)
+    for (const name of ['a', 'b', 'c'])
+      await site
+        .server(name)
+        .ok('sed -i s/v1.34.3/v1.34.2/ /etc/keelson/platform.json /etc/keelson-kubernetes/joined')
+    await site.exec([
+      'sh',
+      '-c',
+      `for sum in $(cut -c-64 downloads/SHA256SUMS); do rm ${a.root}/opt/keelson-kubernetes/installed/$sum; done`,
+    ])
+    const before = await pids()
 
-    await a.ok('systemctl start keelson-kubernetes-certificates')
-    await expect.poll(scheduler, SLOWLY).not.toBe(oldScheduler)
-    await expect.poll(serial, SLOWLY).not.toBe(oldSerial)
-    await expect.poll(() => kubectl('get --raw /readyz'), SLOWLY).toBe('ok')
+    expect((await attempt(`platform upgrade ${YES}`, /b: upgrading to/)).code).toBeNull()
+    expect((await attempt(INSTALL)).stderr).toContain('was interrupted')
+    await keelson(`platform upgrade ${YES}`)
+
+    expect((await pids()).map((pid) => before.includes(pid))).toEqual([true, false, false])
+    await expectOrders()
+    await expectGuestWriting()
   })
 
-  it("removes Kubernetes, and keeps the VM running and the database's files", async () => {
-    const a = site.server('a')
-    expect(await keelson('platform remove --dry-run')).toMatch(/volume\/\S+ is kept/)
-    await keelson('platform remove --yes')
-
-    expect(await a.ok('ps -eo comm; nft list ruleset; ip link; ipset list -n')).not.toMatch(
-      /kube|containerd|postgres/i,
+  it('replaces an etcd member that has lost its data', async () => {
+    await site
+      .server('c')
+      .ok('systemctl stop keelson-kubernetes-etcd; rm -r /var/lib/keelson-kubernetes-etcd/member')
+    await expect.poll(status, SLOWLY).toContain('Kubernetes is not ready on c')
+    expect((await attempt('node maintenance verify b')).stderr).toContain(
+      'bring Kubernetes on c back',
     )
-    expect(
-      await a.ok("find /mnt/a -type f -size +100M -exec debugfs -R 'cat pgdata/PG_VERSION' {} ';'"),
-    ).toBe('15')
-    expect(await guests()).toBe(guestBefore)
-    expect(await keelson('platform remove --yes')).toBe('Nothing to remove.\n')
+
+    await keelson(`platform install ${YES}`)
+    expect(await status()).toContain('Kubernetes control plane: yes')
   })
-})
+
+  it('serves tenants after losing the first server', async () => {
+    await site.server('a').ok(DETACH)
+    await site.server('a').kill()
+
+    await expect.poll(() => keelson('tenant create late --memory 1GiB'), SLOWLY).toContain('late')
+    await expect
+      .poll(async () => {
+        await save('late.conf', await keelson('tenant kubeconfig create late'))
+        return kubectl('get resourcequota --request-timeout 10s', 'late.conf')
+      }, SLOWLY)
+      .toContain('tenant-quota')
+  })
+
+  it('forgets the lost server, and takes out another', async () => {
+    await keelson('node delete a --lost --accept-data-loss')
+    await keelson(`platform install --skip-bundle ${YES}`)
+    expect(await storeMembers()).toEqual(['b', 'c'])
+
+    await keelson(`platform remove --node c ${YES}`)
+    await saveAdminConfig()
+    expect(await storeMembers()).toEqual(['b'])
+    expect(await kubectl('get nodes -o name')).toBe('node/b')
+  })
+
+  it("deletes the pods' volumes only when told to", async () => {
+    for (const name of [`pvc-${crypto.randomUUID()}`, 'bound-later']) {
+      await keelson(`volume create ${name} --size 16MiB --label csi.keelson.io/claim-name=${name}`)
+    }
+
+    await keelson(`platform remove --delete-volumes ${YES}`)
+    await expect.poll(() => keelson('volume list -o name'), SLOWLY).not.toContain('pvc-')
+    expect(await keelson('volume list -o name')).toContain('bound-later')
+  })
+}

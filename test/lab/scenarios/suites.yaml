@@ -112,9 +112,10 @@
 
 - integration: Kubernetes installation
   suites: [platform]
-  real: kubeadm, containerd, etcd, kube-router and CloudNativePG in containers
+  real: kubeadm, containerd, etcd, kube-router, Helm, MetalLB and CloudNativePG in containers
+  simulated: Flux, the VMs' routers
   versions: [systemd-container]
-  leavesOut: Upstream downloads and images, DRBD, cgroup v2, AppArmor, reboots, traffic of VMs
+  leavesOut: Everything so far, because it has never run in this form. By design, upstream downloads and images, DRBD, cgroup v2, AppArmor, reboots, power cuts, Cilium, an upgrade between two versions
 
 - integration: Watchdog service
   suites: [watchdog]

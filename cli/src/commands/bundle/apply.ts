@@ -46,7 +46,7 @@ export const apply = defineVerb({
     'bundle apply --kubeconfig admin.conf --enable velero --no-wait',
     'bundle apply --kubeconfig admin.conf --values values.yaml --dry-run',
   ],
-  run: ({ args, flags, session }) => change(session, args.bundle, flags),
+  run: ({ args, flags, session }) => applyBundle(session, args.bundle, flags),
 })
 
 /** `bundle upgrade`. */
@@ -56,10 +56,11 @@ export const upgrade = defineVerb({
   description: 'Keeps the settings that the bundle was installed with.',
   flags: { ...bundlePlanFlags, ...mutationFlags, ...waitFlags },
   examples: ['bundle upgrade --kubeconfig admin.conf --dry-run'],
-  run: ({ flags, session }) => change(session, undefined, flags),
+  run: ({ flags, session }) => applyBundle(session, undefined, flags),
 })
 
-async function change(
+/** Plans and applies the named or the installed bundle. */
+export async function applyBundle(
   session: Session,
   name: string | undefined,
   flags: PlanFlags & { readonly dryRun: boolean; readonly wait: boolean },

@@ -89,7 +89,7 @@ async function awaitFlux(
       throw new KeelsonError('DEADLINE_EXCEEDED', 'timed out waiting for Flux to start', {
         details: [
           problem?.message ?? 'see kubectl get fluxinstances --all-namespaces',
-          'run "keelson bundle apply" again to continue',
+          'repeat the command to continue',
         ],
       })
     await sleep(terminal.clock, COMPONENTS_LOOK_MS, terminal.signal)

@@ -11,3 +11,5 @@ export const bundle: VerbGroup = {
   summary: 'install bundles of Kubernetes add-ons: networking, operators, monitoring',
   verbs: [list, show, plan, apply, status, upgrade, render],
 }
+
+export { applyBundle } from './apply.ts'

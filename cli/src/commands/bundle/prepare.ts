@@ -35,7 +35,8 @@ export const bundlePlanFlags = {
 
 /** The flags, as a verb gets them. */
 export interface PlanFlags extends BundleOptionValues {
-  readonly kubeconfig: string
+  /** A file, or another way to the cluster. */
+  readonly kubeconfig: string | Kubectl
   readonly takeOver: readonly string[]
   readonly replace: boolean
 }
@@ -55,7 +56,9 @@ export async function prepareBundlePlan(
   name: string | undefined,
   flags: PlanFlags,
 ): Promise<PreparedBundlePlan> {
-  const kubectl = createKubectl(flags.kubeconfig, session.terminal)
+  const { kubeconfig } = flags
+  const kubectl =
+    typeof kubeconfig === 'string' ? createKubectl(kubeconfig, session.terminal) : kubeconfig
   const kept = await storedBundleSettings(kubectl)
   const wanted = name ?? kept?.data['bundle-name']
   if (!wanted)

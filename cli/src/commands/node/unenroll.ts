@@ -17,6 +17,7 @@ import {
   connectHost,
   listTaggedStorage,
   recordNode,
+  refuseKubernetesNode,
   removeAgent,
   removeSetup,
   type SurveyedAgent,
@@ -43,6 +44,7 @@ export const unenroll = defineVerb({
     const { clock, signal } = session.terminal
     const client = await session.client()
     await refuseUsed(client, name)
+    refuseKubernetesNode(await findNode(client, name))
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
     const host = await connectHost(session, await addressOfNode(session, name), flags)
     try {

@@ -84,7 +84,13 @@ export async function readContext(session: Session): Promise<PlatformContext> {
   // Tenants choose their own subnets, which the nodes do not route.
   const subnets = networks
     .filter(({ meta }) => !meta?.tenant)
-    .flatMap(({ meta, spec }) => spec!.subnets.map(({ cidr }) => ({ network: meta!.name, cidr })))
+    .flatMap(({ meta, spec }) =>
+      spec!.subnets.map(({ cidr, excludedRanges }) => ({
+        network: meta!.name,
+        cidr,
+        excludedRanges,
+      })),
+    )
     .filter(({ cidr }) => !cidr.includes(':'))
 
   const vms = await listEvery(

@@ -1,4 +1,5 @@
 /** `keelson node add`: set up new or reinstalled Debian servers as complete nodes of a cluster. */
+
 import { isIPv4 } from 'node:net'
 import {
   type Bridge,
@@ -9,7 +10,7 @@ import {
   type Node,
   NodeServiceService,
 } from '@keelson/shared/api'
-import { checkName, hostOf } from '@keelson/shared/model'
+import { checkName, hostOf, PLATFORM_ROLE_LABEL } from '@keelson/shared/model'
 import { type Client, listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { cidrContains } from '../../resource/index.ts'
@@ -59,6 +60,7 @@ import {
   toggle,
 } from '../../verb/index.ts'
 import { createLogins } from '../cluster/lifecycle/index.ts'
+import { joinPlatform } from '../platform/index.ts'
 import { addAgentOnly, agentOnlyFlags } from './agent-only.ts'
 import { withRetries } from './api-session.ts'
 import { presenceOf } from './enrollment.ts'
@@ -155,7 +157,7 @@ export const add = defineVerb({
 
     const agent = await findAgent(session, flags.agent)
     const planned = planAddition(servers, cluster, answers, agent, report)
-    using logins = createLogins(session, { ...flags, ssh: [] })
+    const logins = cleanup.use(createLogins(session, { ...flags, ssh: [] }))
     const existing = await openExistingNodes(session, logins, cluster, planned)
     await checkPoolDirectories(planned, report)
     await checkConnectivity(planned, report, existing)
@@ -163,6 +165,8 @@ export const add = defineVerb({
     const { drbd } = await chooseDrbd(session, planned, answers, report, !flags.yes)
     if (drbd) checkDrbdVersion(drbd.source, cluster, report)
     const plan: SetupPlan<Server> = { servers: planned, drbd: drbd?.source }
+    const hasPlatform = cluster.nodes.some(({ meta }) => PLATFORM_ROLE_LABEL in meta!.labels)
+    if (hasPlatform) report.warn('', 'the new nodes also join Kubernetes, as with platform install')
     session.progress.clear()
     if (flags.dryRun) await session.print(planView(plan, report.problems))
     refuseFailures(report.problems)
@@ -175,6 +179,14 @@ export const add = defineVerb({
     await addServers(api, pending, cluster, answers, { agent, drbd: drbd! })
     for (const server of servers) await recordNode(session.terminal, server.name, server.ssh)
     for (const server of plan.servers) warnOfLostMember(session, server, cluster)
+
+    if (hasPlatform) {
+      // Releases the servers' locks, which joining takes again.
+      cleanup.dispose()
+      const { dryRun, hostKey, identityFile } = flags
+      await joinPlatform(session, { dryRun, hostKey, identityFile, ssh: [] })
+    }
+
     const nodes = plan.servers.map((one) => ({ name: one.name, changed: pending.includes(one) }))
     await session.print({
       json: { nodes },

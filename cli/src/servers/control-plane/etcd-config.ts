@@ -1,6 +1,11 @@
 /** Writes an etcd member's certificates and settings. */
 import { generateKeyPairSync } from 'node:crypto'
-import { createAuthority, issueEtcdCertificate, parseBundle } from '@keelson/shared/pki'
+import {
+  createAuthority,
+  type EtcdSubject,
+  issueEtcdCertificate,
+  parseBundle,
+} from '@keelson/shared/pki'
 import { type Clock, systemRng } from '@keelson/shared/runtime'
 import { type RemoteFile, runOn, writeFiles } from '../host/index.ts'
 import type { ControlPlaneServer } from './inspect.ts'
@@ -36,7 +41,7 @@ export async function configureEtcd(
       useradd --system --user-group --home-dir /var/lib/keelson --shell /usr/sbin/nologin keelson`,
   )
   await writeFiles(server, [
-    ...(await etcdCertificateFiles(ETCD_CONFIG, address, authorityPem, clock)),
+    ...(await etcdCertificateFiles(ETCD_CONFIG, { address }, authorityPem, clock)),
     { path: ETCDCTL, content: renderEtcdctl(address), mode: '755' },
     { path: `${ETCD_CONFIG}/etcd.env`, content: renderSettings(server), mode: '644' },
   ])
@@ -45,7 +50,7 @@ export async function configureEtcd(
 /** A member's new key and certificate with the CA, as `renew-etcd-cert` expects them. */
 export async function etcdCertificateFiles(
   directory: string,
-  address: string,
+  subject: Omit<EtcdSubject, 'keyPem'>,
   authorityPem: string,
   clock: Clock,
 ): Promise<RemoteFile[]> {
@@ -53,7 +58,7 @@ export async function etcdCertificateFiles(
   const keyPem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
   const certificate = await issueEtcdCertificate(
     authorityPem,
-    { address, keyPem },
+    { ...subject, keyPem },
     { clock, rng: systemRng },
   )
 

@@ -40,6 +40,11 @@ const ONCE_FILE = '/run/keelson-etcd-once.env'
 export async function listMembers(server: ControlPlaneServer): Promise<EtcdMember[]> {
   // etcd 3.4 lists members from its local state, which a linearizable read brings up to date.
   const text = await runOn(server, `${COMMAND} get health >/dev/null; ${COMMAND} member list`)
+  return parseMembers(text)
+}
+
+/** Parses the output of `etcdctl member list`. */
+export function parseMembers(text: string): EtcdMember[] {
   return text
     .trim()
     .split('\n')

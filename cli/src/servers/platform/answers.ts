@@ -1,14 +1,25 @@
 /** Declares the operator's choices for `platform install`. */
 import { usageError } from '../../errors/index.ts'
-import { type Arguments, choice, type Invocation, text, valueFlag } from '../../verb/index.ts'
-import { checkCidr, subnetOf } from '../setup/index.ts'
+import {
+  type Arguments,
+  choice,
+  type Invocation,
+  text,
+  toggle,
+  valueFlag,
+} from '../../verb/index.ts'
+import { checkCidr, checkRange, subnetOf } from '../setup/index.ts'
 
 /** Where the programs come from. */
 export const downloadFlags = {
   from: text('directory', 'directory with the programs, and image archives in images/', {
     complete: 'file',
   }),
-  mirror: valueFlag('url', 'download https://HOST/PATH from URL/HOST/PATH instead', checkMirror),
+  mirror: valueFlag(
+    'url',
+    'get programs and charts from URL/HOST/PATH instead of their hosts',
+    checkMirror,
+  ),
   checksums: text('file', 'output of sha256sum for programs that you built yourself', {
     complete: 'file',
   }),
@@ -17,19 +28,26 @@ export const downloadFlags = {
 /** The choices of `platform install`, which are also the keys of its answers file. */
 export const platformFlags = {
   domain: valueFlag('name', "base domain of the tenants' apps", checkDomain),
+  addresses: valueFlag('first-last', "unused addresses in the nodes' subnet, for apps", checkRange),
+  podNetwork: choice(
+    ['kube-router', 'cilium'],
+    'pod network; Cilium is untested (default: kube-router)',
+  ),
   podSubnet: valueFlag('cidr', 'addresses of pods (default: 10.244.0.0/16)', checkSubnet),
   serviceSubnet: valueFlag('cidr', 'addresses of Services (default: 10.96.0.0/16)', checkSubnet),
   storageClass: choice(
     ['replicated', 'local'],
     'default StorageClass (default: replicated, or local on one node)',
   ),
+  skipBundle: toggle('do not install Flux, load balancers and the PostgreSQL operator'),
+  restore: text('file', 'start from this backup of Kubernetes', { complete: 'file' }),
   ...downloadFlags,
 }
 
 /** Values of `downloadFlags`. */
-export type DownloadAnswers = Invocation<Arguments, typeof downloadFlags>['flags']
+export type DownloadAnswers = Partial<Invocation<Arguments, typeof downloadFlags>['flags']>
 /** Values of `platformFlags`. */
-export type PlatformAnswers = Invocation<Arguments, typeof platformFlags>['flags']
+export type PlatformAnswers = Partial<Invocation<Arguments, typeof platformFlags>['flags']>
 
 function checkSubnet(given: string): string {
   const length = Number(checkCidr(given).split('/')[1])

@@ -1,14 +1,20 @@
+import { hash } from 'node:crypto'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { createReport, problemLines } from '../host/index.ts'
+import { createReport, problemLines, readArtifact } from '../host/index.ts'
 import type { PlatformAnswers } from './answers.ts'
+import { checkRestore } from './backup.ts'
 import { checkPlatform, type PlatformContext } from './checks.ts'
 import { planPlatform } from './plan.ts'
 import type { PlatformNode } from './survey.ts'
+import { checkVersions } from './upgrade.ts'
 
 const GIB = 2 ** 30
 
 interface Case {
-  readonly answers?: Partial<PlatformAnswers>
+  readonly answers?: PlatformAnswers
   readonly context?: Partial<PlatformContext>
   /** Of the first node. */
   readonly survey?: Partial<PlatformNode['survey']>
@@ -28,7 +34,8 @@ function node(number: number, changes: Case['survey'] = {}): PlatformNode {
     releaseVersion: '1.0.0',
     traces: [],
     listening: ['tcp/2379'],
-    routes: [{ dst: 'default' }],
+    routes: [{ dst: 'default', gateway: '192.0.2.254' }],
+    dns: [],
     links: [{ name: 'eth0', mtuBytes: 1_500, addresses: [`${address}/24`], leased: [] }],
     ...changes,
   }
@@ -43,7 +50,7 @@ function node(number: number, changes: Case['survey'] = {}): PlatformNode {
 function check({ answers = {}, context, survey }: Case) {
   const nodes = [node(1, survey), node(2), node(3)]
   const report = createReport()
-  const plan = planPlatform(nodes, answers as PlatformAnswers, report)
+  const plan = planPlatform(nodes, answers, report)
   checkPlatform(
     plan,
     nodes,
@@ -51,6 +58,13 @@ function check({ answers = {}, context, survey }: Case) {
     report,
   )
   return { plan, failures: problemLines(report.problems, 'fails') }
+}
+
+function besideUplink(...excludedRanges: string[]): Case {
+  return {
+    answers: { addresses: '192.0.2.200-192.0.2.220' },
+    context: { subnets: [{ network: 'public', cidr: '192.0.2.0/24', excludedRanges }] },
+  }
 }
 
 const record = { plan: check({}).plan, phase: 'installing' } as const
@@ -62,11 +76,11 @@ it('accepts fresh nodes, and the files and ports of its own interrupted run', ()
   ).toEqual([])
 })
 
-it('puts the control plane on a coordinator, never on a witness', () => {
+it('plans three control plane nodes, or one beside a witness', () => {
+  expect(record.plan.controlPlane).toHaveLength(3)
+
   const nodes: PlatformNode[] = [{ ...node(1), role: 'witness' }, node(2), node(3)]
-  expect(planPlatform(nodes, {} as PlatformAnswers, createReport()).controlPlane).toMatchObject([
-    { name: 'n2' },
-  ])
+  expect(planPlatform(nodes, {}, createReport()).controlPlane).toMatchObject([{ name: 'n2' }])
 })
 
 it.each<[string, Case]>([
@@ -83,17 +97,68 @@ it.each<[string, Case]>([
   ['first run keelson cluster upgrade', { survey: { releaseVersion: '0.4.0' } }],
   ['was set up with 10.244.0.0/16', { survey: { record }, answers: { podSubnet: '10.8.0.0/16' } }],
   ['a removal was interrupted', { survey: { record: { ...record, phase: 'removing' } } }],
-  [
-    'gone: has lost its part',
-    {
-      survey: {
-        record: {
-          ...record,
-          plan: { ...record.plan, controlPlane: [{ name: 'gone', address: '192.0.2.9' }] },
-        },
-      },
-    },
-  ],
+  ['192.0.2.3 is in use', { answers: { addresses: '192.0.2.3-192.0.2.9' } }],
+  ['192.0.2.254 is in use', { answers: { addresses: '192.0.2.200-192.0.2.254' } }],
+  ['no subnet that contains', { answers: { addresses: '198.51.100.1-198.51.100.9' } }],
+  ['network/public: assigns', besideUplink('192.0.2.200-192.0.2.219')],
+  ['omit --skip-bundle', { answers: { podNetwork: 'cilium', skipBundle: true } }],
+  ['install with --restore', { survey: { record, hasJoined: true } }],
 ])('refuses: %s', (text, given) => {
   expect(check(given).failures).toEqual([expect.stringContaining(text)])
+})
+
+it('accepts addresses that the external network excludes', () => {
+  expect(check(besideUplink('192.0.2.220', '192.0.2.100-192.0.2.219')).failures).toEqual([])
+})
+
+it('keeps the surviving control plane nodes, and fills up with coordinators', () => {
+  const members = (...nodes: PlatformNode[]) =>
+    planPlatform(nodes, {}, createReport()).controlPlane.map(({ name }) => name)
+  const survivors = [node(2, { record }), node(3, { record })]
+
+  expect(members(...survivors)).toEqual(['n2', 'n3'])
+  expect(members({ ...node(1), role: 'node' }, ...survivors)).toEqual(['n2', 'n3'])
+  expect(members(node(1), ...survivors, node(4))).toEqual(['n2', 'n3', 'n1'])
+})
+
+it.each([
+  ['v1.34.1', 'installed', true, /^$/],
+  ['v1.34.3', 'upgrading', true, /^$/],
+  ['v1.33.9', 'installed', true, /^warning: its pods restart/],
+  ['v1.32.0', 'installed', true, /^fails: .* a CLI that has v1.33/],
+  ['v1.34.10', 'installed', true, /^fails: .* cannot be downgraded/],
+  ['v1.33.9', 'upgrading', true, /^fails: .* was interrupted/],
+  ['v1.34.3', 'upgrading', false, /^fails: .* was interrupted/],
+  ['v1.34.1', 'installed', false, /^fails: .* first run keelson platform upgrade/],
+] as const)('checks Kubernetes %s, %s (upgrade: %s)', (version, phase, isUpgrade, expected) => {
+  const report = createReport()
+  checkVersions(
+    [node(1, { hasJoined: true, record: { plan: { ...record.plan, version }, phase } })],
+    isUpgrade,
+    report,
+  )
+  expect(report.problems.map(({ result, text }) => `${result}: ${text}`).join()).toMatch(expected)
+})
+
+it('restores only an intact backup, and never over an installation', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-'))
+  const file = join(directory.path, 'snapshot')
+  async function failures(content: Buffer | undefined, survey?: Case['survey']): Promise<string> {
+    const report = createReport()
+    if (content) await writeFile(file, content)
+    await checkRestore(content && (await readArtifact(file)), [node(1, survey)], report)
+    return problemLines(report.problems, 'fails').join()
+  }
+  const intact = Buffer.concat([Buffer.from('data'), hash('sha256', 'data', 'buffer')])
+  const begun = { ...record, plan: { ...record.plan, restoredFrom: hash('sha256', intact) } }
+
+  expect(await failures(intact)).toBe('')
+  expect(await failures(intact, { record: begun })).toBe('')
+  expect(await failures(intact.subarray(1))).toContain('is damaged')
+  expect(await failures(Buffer.alloc(0))).toContain('is damaged')
+  expect(await failures(intact, { record })).toContain('replaces no existing')
+  expect(await failures(intact, { record: { ...begun, phase: 'installed' } })).toContain(
+    'replaces no existing',
+  )
+  expect(await failures(undefined, { record: begun })).toContain('was interrupted')
 })

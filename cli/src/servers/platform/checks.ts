@@ -1,11 +1,17 @@
 /** The preflight checks of `platform install`. */
 import { size } from '../../output/index.ts'
 import type { Report } from '../host/index.ts'
-import { addressOf, overlaps } from '../setup/index.ts'
+import {
+  addressOf,
+  checkEndpoints,
+  isCovered,
+  isHostRange,
+  NAT_INTERFACE,
+  overlaps,
+} from '../setup/index.ts'
 import { CONTROL_PORTS, WORKER_PORTS } from './layout.ts'
-import { KUBERNETES_VERSION } from './pins.ts'
-import { isControlNode, recordedPlatform, withoutWitness } from './plan.ts'
-import type { PlatformNode, PlatformPlan } from './survey.ts'
+import { establishedMember, isControlNode, recordedPlatform, withoutWitness } from './plan.ts'
+import type { PlatformNode, PlatformPlan, PlatformServer } from './survey.ts'
 
 /** What the checks need to know besides the surveys. */
 export interface PlatformContext {
@@ -13,7 +19,11 @@ export interface PlatformContext {
   /** Whether a Kubernetes layer is connected to the coordinator. */
   readonly hasLayer: boolean
   /** The IPv4 subnets of the cluster's own networks. */
-  readonly subnets: readonly { readonly network: string; readonly cidr: string }[]
+  readonly subnets: readonly {
+    readonly network: string
+    readonly cidr: string
+    readonly excludedRanges: readonly string[]
+  }[]
   /** Memory reserved for VMs, by node. */
   readonly vmMemoryBytes: ReadonlyMap<string, number>
 }
@@ -35,6 +45,7 @@ export function checkPlatform(
   const nodes = withoutWitness(all)
   checkMembers(plan, nodes, report)
   checkSubnets(plan, nodes, report)
+  if (plan.addresses) checkAppAddresses(plan, all, context, report)
 
   if (!recordedPlatform(nodes)) {
     if (context.hasLayer)
@@ -63,41 +74,103 @@ export function checkPlatform(
         'keelson-agent is stopped or has its own mount namespace; start it without settings such as PrivateTmp=',
       )
 
-    // A recorded node has passed these checks, and now has the ports and routes itself.
-    if (record) continue
-    checkUnused(plan, node, report)
-    checkCapacity(plan, node, context, report)
+    // A recorded node has passed the checks of its role, and now has the ports and routes itself.
+    const ports = newPorts(plan, node)
+    for (const port of ports) {
+      if (node.survey.listening.includes(`tcp/${port}`))
+        report.fail(node.name, `TCP port ${port} is in use; stop the program that listens on it`)
+    }
+    if (ports.length > 0) checkCapacity(plan, node, context, report)
+    if (!record) checkUnused(plan, node, report)
+  }
+}
+
+/** Tests the ports that the nodes will use between each other. */
+export function checkPlatformPorts(
+  plan: PlatformPlan,
+  servers: readonly PlatformServer[],
+  report: Report,
+): Promise<void> {
+  const { bgp, kubelet, speakers } = WORKER_PORTS
+  const remote: readonly number[] = [
+    bgp,
+    kubelet,
+    speakers,
+    CONTROL_PORTS.api,
+    CONTROL_PORTS.etcdPeer,
+  ]
+
+  function endpointsOn(server: PlatformServer): string[] {
+    return newPorts(plan, server)
+      .filter((port) => remote.includes(port))
+      .flatMap((port) => (port === speakers ? [`tcp/${port}`, `udp/${port}`] : `tcp/${port}`))
+      .filter((port) => !server.survey.listening.includes(port))
+      .map((port) => `${server.address}/${port}`)
+  }
+  return checkEndpoints(withoutWitness(servers), endpointsOn, report)
+}
+
+function newPorts(plan: PlatformPlan, node: PlatformNode): number[] {
+  const { record } = node.survey
+  const isPromoted = isControlNode(plan, node) && !(record && isControlNode(record.plan, node))
+  return [
+    ...(record ? [] : Object.values(WORKER_PORTS)),
+    ...(isPromoted ? Object.values(CONTROL_PORTS) : []),
+  ]
+}
+
+/** The nodes answer ARP for these addresses, which would cut off any other owner. */
+function checkAppAddresses(
+  plan: PlatformPlan,
+  nodes: readonly PlatformNode[],
+  { subnets }: PlatformContext,
+  report: Report,
+): void {
+  const { addresses } = plan
+  checkOverlap(plan, '--addresses', addresses, report)
+
+  for (const { name, role, survey } of nodes) {
+    const own = survey.links
+      .filter((link) => link.name !== NAT_INTERFACE)
+      .flatMap((link) => link.addresses)
+    if (role !== 'witness' && !own.some((cidr) => isHostRange(addresses, cidr)))
+      report.fail(name, `has no subnet that contains ${addresses}; pass other --addresses`)
+
+    const gateways = survey.routes.flatMap(({ gateway }) => gateway ?? [])
+    for (const used of [...own.map(addressOf), ...gateways, ...survey.dns]) {
+      if (overlaps(addresses, used))
+        report.fail('', `${used} is in use; pass --addresses without it`)
+    }
+  }
+
+  for (const { cidr, excludedRanges, network } of subnets) {
+    if (overlaps(addresses, cidr) && !isCovered(addresses, excludedRanges))
+      report.fail(
+        `network/${network}`,
+        `assigns addresses of ${addresses}; exclude them there, or pass other --addresses`,
+      )
   }
 }
 
 function checkMembers(plan: PlatformPlan, nodes: readonly PlatformNode[], report: Report): void {
-  const { controlPlane, version } = plan
-  if (version !== KUBERNETES_VERSION)
-    report.fail(
-      '',
-      `Kubernetes is ${version}, but this CLI installs ${KUBERNETES_VERSION}; use the CLI that installed it`,
-    )
+  const { controlPlane } = plan
   if (controlPlane.length === 0)
     report.fail(
       '',
       'no node has a coordinator from keelson cluster init; use the Helm chart instead',
     )
-  if (controlPlane.length === 1 && nodes.length > 1)
+  if (controlPlane.length < 3 && nodes.length > 1)
     report.warn(
-      controlPlane[0]!.name,
-      'is the only control plane node, so no pod is rescheduled while it is down',
+      '',
+      'with fewer than three coordinators, one failed node can stop the Kubernetes control plane',
     )
 
-  // An empty etcd member or a new CA would damage the existing cluster.
-  const exists = nodes.some(({ survey }) => survey.hasJoined)
-  for (const { name } of controlPlane) {
-    const node = nodes.find((one) => one.name === name)
-    if (!node || (exists && !node.survey.record))
-      report.fail(
-        name,
-        'has lost its part of the Kubernetes control plane, which this command cannot replace',
-      )
-  }
+  // An empty etcd or a new CA would damage the existing cluster.
+  if (nodes.some(({ survey }) => survey.hasJoined) && !establishedMember(nodes))
+    report.fail(
+      '',
+      "no node has the data of Kubernetes' etcd; run keelson platform remove, then install with --restore",
+    )
 }
 
 function checkSubnets(plan: PlatformPlan, nodes: readonly PlatformNode[], report: Report): void {
@@ -148,14 +221,6 @@ function checkUnused(plan: PlatformPlan, node: PlatformNode, report: Report): vo
       name,
       `already has Kubernetes or containerd (${survey.traces.join(', ')}); remove it first`,
     )
-
-  const ports = Object.values(
-    isControlNode(plan, node) ? { ...WORKER_PORTS, ...CONTROL_PORTS } : WORKER_PORTS,
-  )
-  for (const port of ports) {
-    if (survey.listening.includes(`tcp/${port}`))
-      report.fail(name, `TCP port ${port} is in use; stop the program that listens on it`)
-  }
 
   for (const { dst } of survey.routes) {
     if (dst !== 'default') checkOverlap(plan, name, dst, report)

@@ -15,9 +15,14 @@ export interface Installable extends Artifact {
   readonly install: string
 }
 
+interface Program extends Installable {
+  /** The upstream name of its file. */
+  readonly name: string
+}
+
 /** Everything that is sent to each server. */
 export interface Downloads {
-  readonly programs: readonly Installable[]
+  readonly programs: readonly Program[]
   /** Archives of container images. */
   readonly images: readonly Artifact[]
 }
@@ -51,7 +56,7 @@ export async function fetchDownloads(
 ): Promise<Downloads> {
   const directory = answers.from && resolve(session.terminal.directory, answers.from)
   const report = createReport()
-  const programs: Installable[] = []
+  const programs: Program[] = []
 
   for (const pin of await resolvePins(session, answers)) {
     const name = basename(pin.url)
@@ -61,7 +66,7 @@ export async function fetchDownloads(
       const artifact = directory
         ? await verify(join(directory, name), pin)
         : await download(session, pin)
-      programs.push({ ...artifact, install: pin.install })
+      programs.push({ ...artifact, name, install: pin.install })
     } catch (error) {
       session.terminal.signal.throwIfAborted()
       report.fail(name, `${errorChain(error)}; put ${pin.url} in the directory of --from`)

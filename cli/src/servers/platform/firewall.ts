@@ -1,16 +1,16 @@
 /** Keeps pods from the nodes' services, and VMs from pods. */
 import { addressOf, NAT_INTERFACE } from '../setup/index.ts'
-import { CONTROL_PORTS, POD_BRIDGE, WORKER_PORTS } from './layout.ts'
+import { CONTROL_PORTS, POD_INTERFACES, WORKER_PORTS } from './layout.ts'
 import type { PlatformNode, PlatformPlan } from './survey.ts'
 
 /** The nftables rules of every Kubernetes node. `nodes` includes a witness. */
 export function renderFirewall(
-  { podSubnet }: PlatformPlan,
+  { podNetwork, podSubnet, serviceSubnet }: PlatformPlan,
   nodes: readonly PlatformNode[],
 ): string {
-  const links = nodes
-    .flatMap(({ survey }) => survey.links)
-    .filter(({ name }) => name !== POD_BRIDGE)
+  const pods = POD_INTERFACES[podNetwork]
+  const subnets = `{ ${podSubnet}, ${serviceSubnet} }`
+  const links = nodes.flatMap(({ survey }) => survey.links).filter(({ name }) => name !== pods)
   const addresses = new Set(links.flatMap((link) => link.addresses.map(addressOf)))
   const { api, ...internal } = { ...WORKER_PORTS, ...CONTROL_PORTS }
 
@@ -24,18 +24,20 @@ table inet keelson-kubernetes {
   }
   chain input {
     type filter hook input priority filter - 1
-    iifname "${POD_BRIDGE}" goto pod_to_node
+    iifname "${pods}" goto pod_to_node
     iifname != "lo" ip saddr ${podSubnet} goto pod_to_node
   }
   chain forward {
     type filter hook forward priority filter - 1
     # NetworkPolicies cover only the pods' IPv4 addresses.
-    iifname "${POD_BRIDGE}" meta nfproto ipv6 drop
-    iifname "${POD_BRIDGE}" ip saddr != ${podSubnet} drop
-    iifname "${POD_BRIDGE}" ip daddr 169.254.0.0/16 drop
-    iifname "${POD_BRIDGE}" ip daddr @nodes goto pod_to_node
+    iifname "${pods}" meta nfproto ipv6 drop
+    iifname "${pods}" ip saddr != ${podSubnet} drop
+    iifname "${pods}" ip daddr 169.254.0.0/16 drop
+    iifname "${pods}" ip daddr @nodes goto pod_to_node
+    # Others reach pods only through a load balancer, which checks their address before SNAT hides it.
+    ip saddr != ${podSubnet} ip saddr != @nodes ct original ip daddr ${subnets} drop
+    iifname "${NAT_INTERFACE}" ct original ip daddr ${subnets} drop
     # VMs of all tenants appear under this node's address.
-    iifname "${NAT_INTERFACE}" ip daddr ${podSubnet} drop
     iifname "${NAT_INTERFACE}" ip daddr @nodes tcp dport { ${Object.values(internal).join(', ')} } drop
   }
   chain postrouting {

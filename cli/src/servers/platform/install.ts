@@ -1,31 +1,51 @@
 /** The steps of `platform install`, in order. */
 import { DRIVER } from '@keelson/shared/csi'
 import type { Session } from '../../verb/index.ts'
-import { inParallel, onEachServer, requireNoCrashLoop, runOn, waitFor } from '../host/index.ts'
+import {
+  type Artifact,
+  inParallel,
+  onEachServer,
+  requireNoCrashLoop,
+  runOn,
+  waitFor,
+} from '../host/index.ts'
 import type { Downloads } from './downloads.ts'
 import { startKubernetesEtcd } from './etcd.ts'
 import { renderFirewall } from './firewall.ts'
-import { initKubernetes, joinKubernetes } from './kubeadm.ts'
-import { enableNodePlugin, LAYER_SERVICE, startLayer } from './layer.ts'
-import { KUBECTL } from './layout.ts'
+import { initKubernetes, joinKubernetes, promoteNode } from './kubeadm.ts'
+import { MANAGED_NODE } from './kubeadm-config.ts'
+import { enableNodePlugin, LAYER_SERVICE, revokeLayerTokens, startLayer } from './layer.ts'
+import { CONTROL_PORTS, KUBECTL } from './layout.ts'
 import { LAYER_NAMESPACE, layerObjects, podNetworkObjects } from './manifests.ts'
-import { withoutWitness } from './plan.ts'
+import { establishedMember, isControlNode, recordedPlatform, withoutWitness } from './plan.ts'
 import { prepareServer } from './prepare.ts'
 import { type PlatformPlan, type PlatformServer, writePlatformRecord } from './survey.ts'
+
+/** What an installation needs besides its plan. */
+export interface InstallInputs {
+  readonly downloads: Downloads
+  readonly backup: Artifact | undefined
+  /** Installs the bundle through a control plane node. */
+  applyBundle(server: PlatformServer): Promise<void>
+}
 
 /** Carries out a checked plan, and returns when tenants can run pods with volumes. */
 export async function installPlatform(
   session: Session,
   plan: PlatformPlan,
   all: readonly PlatformServer[],
-  downloads: Downloads,
+  { applyBundle, backup, downloads }: InstallInputs,
 ): Promise<void> {
   const { progress } = session
   const servers = withoutWitness(all)
   const members = plan.controlPlane.map(({ name }) => servers.find((one) => one.name === name)!)
-  const first = members[0]!
+  const first = establishedMember(members) ?? members[0]!
 
-  // The record comes first: it tells the next run that the files and ports are Keelson's.
+  for (const former of recordedPlatform(all)?.controlPlane ?? []) {
+    if (!isControlNode(plan, former)) await revokeLayerTokens(session, former.name)
+  }
+
+  // The record tells the next run that the files and ports are Keelson's.
   await inParallel(servers, (server) => writePlatformRecord(server, { plan, phase: 'installing' }))
   const firewall = renderFirewall(plan, all)
   await onEachServer(session, servers, (server, own) =>
@@ -33,38 +53,67 @@ export async function installPlatform(
   )
 
   progress.note('starting etcd for Kubernetes')
-  await startKubernetesEtcd(session, members)
-
-  const newServers = servers.filter(({ survey }) => !survey.hasJoined)
-  await onEachServer(
-    session,
-    newServers.filter((one) => one === first),
-    (server, own) => {
-      own.progress.note('running kubeadm init')
-      return initKubernetes(server, plan)
-    },
-  )
-  await onEachServer(
-    session,
-    newServers.filter((one) => one !== first),
-    (server, own) => {
-      own.progress.note('running kubeadm join')
-      return joinKubernetes(server, first, plan)
-    },
-  )
+  await startKubernetesEtcd(session, first, members, backup)
+  await joinNodes(session, plan, first, servers)
 
   progress.note('installing the pod network')
-  await applyObjects(session, first, 'kube-system', await podNetworkObjects(plan))
+  const hasRouter = plan.podNetwork === 'kube-router'
+  if (hasRouter) await applyObjects(session, first, 'kube-system', await podNetworkObjects(plan))
 
   progress.note('starting the CSI driver and the Kubernetes layer')
   for (const server of servers) await enableNodePlugin(server)
   await applyObjects(session, first, LAYER_NAMESPACE, await layerObjects(plan))
   await onEachServer(session, members, (server, own) => startLayer(own, server))
 
+  // Cilium is a part of the bundle.
+  if (!hasRouter) await applyBundle(first)
   progress.note('waiting for Kubernetes')
   await untilUsable(session, plan, members, servers)
+  if (hasRouter) await applyBundle(first)
+
   await inParallel(servers, (server) => writePlatformRecord(server, { plan, phase: 'installed' }))
   progress.clear()
+}
+
+async function joinNodes(
+  session: Session,
+  plan: PlatformPlan,
+  first: PlatformServer,
+  servers: readonly PlatformServer[],
+): Promise<void> {
+  if (!first.survey.hasJoined) {
+    session.progress.note(`${first.name}: running kubeadm init`)
+    await initKubernetes(first, plan)
+  }
+
+  // DaemonSets would never be ready on a node that Keelson has deleted.
+  const isGone = servers.map(({ name }) => `metadata.name!=${name}`).join()
+  await waitFor(session, 'the API server', () =>
+    runOn(first, `${KUBECTL} delete nodes --selector ${MANAGED_NODE} --field-selector ${isGone}`),
+  )
+
+  const others = servers.filter((one) => one !== first)
+  await onEachServer(session, others, async (server, own) => {
+    if (!server.survey.hasJoined) {
+      own.progress.note('running kubeadm join')
+      await joinKubernetes(server, first, plan)
+    }
+    if (!isControlNode(plan, server)) return
+
+    if (!server.survey.hasControlPlane) {
+      own.progress.note('adding the control plane')
+      await promoteNode(server, first, plan)
+    }
+    await untilApiServes(own, server)
+  })
+}
+
+/** Waits for a control plane node's own API server, and so for its etcd member. */
+export async function untilApiServes(session: Session, server: PlatformServer): Promise<void> {
+  const url = `https://${server.address}:${CONTROL_PORTS.api}`
+  await waitFor(session, `the API server on ${server.name}`, () =>
+    runOn(server, `${KUBECTL} --server ${url} --request-timeout 20s get --raw /readyz`),
+  )
 }
 
 /** Retries, because an API server that has just joined may still be starting. */
@@ -89,7 +138,7 @@ async function untilUsable(
 ): Promise<void> {
   const csiNodes = servers.map(({ name }) => `csinode/${name}`).join(' ')
   const conditions = {
-    'the pod network': '-n kube-system rollout status daemonset/kube-router',
+    'the pod network': '-n kube-system rollout status daemonset',
     'the cluster DNS': '-n kube-system rollout status deployment/coredns',
     'the CSI sidecars': `-n ${LAYER_NAMESPACE} rollout status daemonset/csi-controller`,
     'the CSI node plugins': `wait ${csiNodes} --for 'jsonpath={.spec.drivers[?(@.name=="${DRIVER}")].nodeID}'`,

@@ -1,7 +1,6 @@
 /** Builds kubeadm's configuration. */
-import { etcdUrl } from '../control-plane/index.ts'
 import type { RemoteFile } from '../host/index.ts'
-import { CONFIG, CONTROL_PORTS, STORE_CONFIG, WORKER_PORTS } from './layout.ts'
+import { CONFIG, CONTROL_PORTS, LOCAL_STORE, STORE_CONFIG, WORKER_PORTS } from './layout.ts'
 import type { PlatformMember, PlatformPlan } from './survey.ts'
 
 /** With which a node proves that it may join, and recognizes the cluster. */
@@ -14,9 +13,14 @@ export interface JoinSecret {
 export const KUBEADM_CONFIG = `${CONFIG}/kubeadm.yaml`
 /** The API server's address on every node. */
 export const LOCAL_ENDPOINT = `127.0.0.1:${WORKER_PORTS.apiProxy}`
+/** kubeadm's --config for making a joined node a control plane node. */
+export const PROMOTION_CONFIG = `${CONFIG}/promotion.yaml`
+/** The directory for kubeadm's --patches. */
+export const PATCHES = `${CONFIG}/patches`
+/** The label of the Kubernetes nodes that Keelson has joined. */
+export const MANAGED_NODE = 'platform.keelson.io/managed=true'
 
 const apiVersion = 'kubeadm.k8s.io/v1beta4'
-const PATCHES = `${CONFIG}/patches`
 const ADMISSION_FILE = `${CONFIG}/admission.yaml`
 
 const ADMISSION = {
@@ -73,7 +77,10 @@ export function kubeadmFiles(
       criSocket: 'unix:///run/containerd/containerd.sock',
       // Control plane nodes run apps too.
       taints: [],
-      kubeletExtraArgs: [{ name: 'node-ip', value: node.address }],
+      kubeletExtraArgs: [
+        { name: 'node-ip', value: node.address },
+        { name: 'node-labels', value: MANAGED_NODE },
+      ],
     },
   }
 
@@ -91,17 +98,13 @@ export function kubeadmFiles(
       KUBEADM_CONFIG,
       secret ? [join] : [init, clusterConfiguration(plan), KUBELET, KUBE_PROXY],
     ),
+    yamlFile(PROMOTION_CONFIG, [{ ...join, controlPlane: endpoint }]),
     // Certificates must also be renewable while the API server is down.
     yamlFile(`${CONFIG}/cluster.yaml`, [init, clusterConfiguration(plan)]),
   ]
 }
 
-function clusterConfiguration({
-  controlPlane,
-  podSubnet,
-  serviceSubnet,
-  version,
-}: PlatformPlan): object {
+function clusterConfiguration({ podSubnet, serviceSubnet, version }: PlatformPlan): object {
   return {
     apiVersion,
     kind: 'ClusterConfiguration',
@@ -111,7 +114,7 @@ function clusterConfiguration({
     networking: { podSubnet, serviceSubnet },
     etcd: {
       external: {
-        endpoints: controlPlane.map(({ address }) => etcdUrl(address, CONTROL_PORTS.etcd)),
+        endpoints: [LOCAL_STORE],
         caFile: `${STORE_CONFIG}/ca.pem`,
         certFile: `${STORE_CONFIG}/member.pem`,
         keyFile: `${STORE_CONFIG}/member.key`,

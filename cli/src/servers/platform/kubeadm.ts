@@ -1,24 +1,52 @@
 /** Creates the Kubernetes cluster with kubeadm, and joins nodes to it. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { runOn, writeFiles } from '../host/index.ts'
-import { type JoinSecret, KUBEADM_CONFIG, kubeadmFiles, LOCAL_ENDPOINT } from './kubeadm-config.ts'
+import {
+  type JoinSecret,
+  KUBEADM_CONFIG,
+  kubeadmFiles,
+  LOCAL_ENDPOINT,
+  PATCHES,
+  PROMOTION_CONFIG,
+} from './kubeadm-config.ts'
 import {
   ADMIN_KUBECONFIG,
   CONFIG,
+  CONTROL_MARK,
   CONTROL_PORTS,
   JOINED_MARK,
   KUBECTL,
+  PKI,
   PROGRAMS,
 } from './layout.ts'
+import { LAYER_NAMESPACE, LAYER_SECRET } from './manifests.ts'
 import type { PlatformPlan, PlatformServer } from './survey.ts'
 
 const LOG_FILE = '/var/log/keelson-kubeadm.log'
 const CHECKED_MARK = `${CONFIG}/checked`
+/** What all control plane nodes have in common. */
+const SHARED_KEYS = [
+  'ca.crt',
+  'ca.key',
+  'front-proxy-ca.crt',
+  'front-proxy-ca.key',
+  'sa.key',
+  'sa.pub',
+]
 
 /** Runs `kubeadm init`, which keeps the certificates of an earlier attempt. */
 export async function initKubernetes(first: PlatformServer, plan: PlatformPlan): Promise<void> {
   await writeFiles(first, kubeadmFiles(plan, first))
-  await runKubeadm(first, 'init')
+  // The layer's token in a backup was signed with the former cluster's key.
+  const forgetToken = `${KUBECTL} -n ${LAYER_NAMESPACE} delete secret ${LAYER_SECRET} --ignore-not-found >>${LOG_FILE}`
+
+  await runKubeadm(
+    first,
+    `checked init --skip-token-print
+    ${plan.restoredFrom ? forgetToken : ''}
+    mark ${CONTROL_MARK}
+    mark ${JOINED_MARK} ${plan.version}`,
+  )
 }
 
 /** Runs `kubeadm join` on a server that has not finished it. */
@@ -32,7 +60,42 @@ export async function joinKubernetes(
   await runOn(first, `${KUBECTL} delete node ${server.name} --ignore-not-found`)
 
   await writeFiles(server, kubeadmFiles(plan, server, await createJoinSecret(first)))
-  await runKubeadm(server, 'join')
+  await runKubeadm(server, `checked join; mark ${JOINED_MARK} ${plan.version}`)
+}
+
+/** Adds the control plane to a node that has joined. Its pods keep running. */
+export async function promoteNode(
+  server: PlatformServer,
+  first: PlatformServer,
+  plan: PlatformPlan,
+): Promise<void> {
+  for (const name of SHARED_KEYS) {
+    const path = `${PKI}/${name}`
+    await writeFiles(server, [{ path, content: await runOn(first, `cat ${path}`), mode: '600' }])
+  }
+
+  await writeFiles(server, kubeadmFiles(plan, server, await createJoinSecret(first)))
+  await runKubeadm(
+    server,
+    `run join phase control-plane-prepare all --config ${PROMOTION_CONFIG}
+    run join phase control-plane-join mark-control-plane --config ${PROMOTION_CONFIG}
+    mark ${CONTROL_MARK}`,
+  )
+}
+
+/** Runs `kubeadm upgrade`, which restores a control plane pod whose new version does not start. */
+export async function upgradeWithKubeadm(
+  server: PlatformServer,
+  plan: PlatformPlan,
+  isFirst: boolean,
+): Promise<void> {
+  await writeFiles(server, kubeadmFiles(plan, server))
+  await runKubeadm(
+    server,
+    `! grep -qxF ${plan.version} ${JOINED_MARK} || exit 0
+    run upgrade ${isFirst ? `apply ${plan.version} --yes` : 'node'} --etcd-upgrade=false --patches ${PATCHES}
+    mark ${JOINED_MARK} ${plan.version}`,
+  )
 }
 
 async function createJoinSecret(first: PlatformServer): Promise<JoinSecret> {
@@ -46,24 +109,26 @@ async function createJoinSecret(first: PlatformServer): Promise<JoinSecret> {
 }
 
 /**
- * The output goes to a file, so kubeadm survives a lost connection. Its checks pass only once,
- * because they would object to the ports and files of an earlier attempt.
+ * Runs a script with three functions. `run` logs to a file, so kubeadm survives a lost connection.
+ * `checked` runs the preflight checks only once, because they would object to an earlier attempt's
+ * ports and files. `mark` records a step once its files are durable.
  */
-async function runKubeadm(server: PlatformServer, verb: 'init' | 'join'): Promise<void> {
+async function runKubeadm(server: PlatformServer, script: string): Promise<void> {
   await runOn(
     server,
     `export PATH=${PROGRAMS}/bin:$PATH
     run() {
-      kubeadm ${verb} "$@" --config ${KUBEADM_CONFIG} >>${LOG_FILE} 2>&1 ||
+      kubeadm "$@" >>${LOG_FILE} 2>&1 ||
         { tail -n 12 ${LOG_FILE}; echo 'kubeadm failed; its output is in ${LOG_FILE}'; exit 1; } >&2
     }
+    checked() {
+      [ -e ${CHECKED_MARK} ] || run $1 phase preflight --config ${KUBEADM_CONFIG}
+      touch ${CHECKED_MARK}
+      run "$@" --skip-phases preflight --config ${KUBEADM_CONFIG}
+    }
+    mark() { sync -f /etc /var/lib; echo "$2" >$1; sync $1 ${CONFIG}; }
 
-    [ -e ${CHECKED_MARK} ] || run phase preflight
-    touch ${CHECKED_MARK}
-    run --skip-phases preflight ${verb === 'init' ? '--skip-token-print' : ''}
-    sync -f /etc /var/lib
-    touch ${JOINED_MARK}
-    sync ${CONFIG}`,
+    ${script}`,
   )
 }
 

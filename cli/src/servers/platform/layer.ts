@@ -94,7 +94,8 @@ export async function startLayer(session: Session, server: PlatformServer): Prom
   )
   await runOn(
     server,
-    `systemctl enable -q --now ${LAYER_SERVICE} keelson-kubernetes-certificates.timer`,
+    `systemctl enable -q --now ${LAYER_SERVICE} keelson-kubernetes-certificates.timer
+    systemctl enable -q keelson-kubernetes-backup`,
   )
 }
 

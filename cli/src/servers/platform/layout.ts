@@ -6,7 +6,9 @@ export const PROGRAMS = '/opt/keelson-kubernetes'
 export const CONFIG = '/etc/keelson-kubernetes'
 /** The confirmed plan. */
 export const PLATFORM_RECORD = '/etc/keelson/platform.json'
-/** Exists once kubeadm has finished on this server. */
+/** Exists once kubeadm has made this server a control plane node. */
+export const CONTROL_MARK = `${CONFIG}/control-plane`
+/** Contains the version with which kubeadm has last finished on this server. */
 export const JOINED_MARK = `${CONFIG}/joined`
 /** Certificates and settings of the etcd that stores Kubernetes' objects. */
 export const STORE_CONFIG = `${CONFIG}/etcd`
@@ -24,17 +26,22 @@ export const CTR = `${PROGRAMS}/bin/ctr --namespace k8s.io`
 export const UNITS = '/etc/systemd/system'
 /** The drop-in with which the agent serves the CSI node plugin. */
 export const AGENT_CSI_DROP_IN = `${UNITS}/keelson-agent.service.d/csi.conf`
-/** The bridge of a node's pods. */
-export const POD_BRIDGE = 'kube-bridge'
+/** The interfaces of a node's pods, as an nftables pattern. */
+export const POD_INTERFACES = { 'kube-router': 'kube-bridge', cilium: 'lxc*' } as const
+/** Has the snapshots of etcd. */
+export const KUBERNETES_BACKUPS = '/var/backups/keelson-kubernetes'
 
 /** TCP ports of every node. */
 export const WORKER_PORTS = {
   bgp: 179,
   apiProxy: 7445,
+  speakerMetrics: 9120,
   kubeletHealth: 10_248,
   proxyMetrics: 10_249,
   kubelet: 10_250,
   proxyHealth: 10_256,
+  speakerHealth: 17_472,
+  speakers: 17_946,
   routerHealth: 20_244,
 } as const
 /** Further TCP ports of a control plane node. */
@@ -49,6 +56,7 @@ export const CONTROL_PORTS = {
 /** Units of every node, in `deploy/systemd/kubernetes`. */
 export const WORKER_UNITS: readonly string[] = [
   'kubelet.service',
+  'keelson-kubernetes-pods.service',
   'containerd.service',
   'keelson-kubernetes-proxy.service',
   'keelson-kubernetes-firewall.service',
@@ -56,7 +64,13 @@ export const WORKER_UNITS: readonly string[] = [
 /** Further units of a control plane node. */
 export const CONTROL_UNITS: readonly string[] = [
   'keelson-kubernetes.service',
+  'keelson-kubernetes-backup.service',
   'keelson-kubernetes-etcd.service',
   'keelson-kubernetes-certificates.timer',
   'keelson-kubernetes-certificates.service',
 ]
+
+/** Each API server uses only its own node's etcd member, so its health is that of both. */
+export const LOCAL_STORE = `https://127.0.0.1:${CONTROL_PORTS.etcd}`
+/** Runs etcdctl against that member. */
+export const STORE_CLIENT = `${CONFIG}/etcdctl`

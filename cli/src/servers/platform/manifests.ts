@@ -41,8 +41,21 @@ export async function podNetworkObjects({ serviceSubnet }: PlatformPlan): Promis
   return [settings, ...(await readObjects(KUBE_ROUTER))]
 }
 
+/** The objects for MetalLB's namespace. */
+export function addressPoolObjects({ addresses }: PlatformPlan): object[] {
+  const common = { apiVersion: 'metallb.io/v1beta1', metadata: { name: 'platform' } }
+  return [
+    { ...common, kind: 'IPAddressPool', spec: { addresses: [addresses] } },
+    { ...common, kind: 'L2Advertisement', spec: { ipAddressPools: ['platform'] } },
+  ]
+}
+
 /** The objects for the layer's namespace. Its rights and sidecars are those of the Helm chart. */
-export async function layerObjects({ domain, storageClass }: PlatformPlan): Promise<object[]> {
+export async function layerObjects({
+  domain,
+  podSubnet,
+  storageClass,
+}: PlatformPlan): Promise<object[]> {
   const roleFiles = (await readdir(CSI)).filter((name) => name.startsWith('rbac'))
   const roles = await Promise.all(roleFiles.map((name) => readObjects(new URL(name, CSI))))
   // The sidecars mount the sockets of services on the host.
@@ -64,7 +77,7 @@ export async function layerObjects({ domain, storageClass }: PlatformPlan): Prom
       apiVersion: 'v1',
       kind: 'ConfigMap',
       metadata: { name: 'keelson-apps' },
-      data: { defaultStorageClass: storageClass, rootHost: domain || undefined },
+      data: { defaultStorageClass: storageClass, podSubnet, rootHost: domain || undefined },
     },
     await controllerSidecars(),
     daemonSet('csi-node', {

@@ -52,4 +52,9 @@ export const PINS: readonly Pin[] = [
     sha256: 'ffe840ff9295808e88cce2794a18a5ac87f12a5203c8314d0bf6aa119b41bac5',
     install: 'tar -xozf $file -C bin --strip-components 1 --wildcards "*/etcd*"',
   },
+  {
+    url: 'https://get.helm.sh/helm-v3.18.4-linux-amd64.tar.gz',
+    sha256: 'f8180838c23d7c7d797b208861fecb591d9ce1690d8704ed1e4cb8e2add966c1',
+    install: 'tar -xozf $file -C bin --strip-components 1 linux-amd64/helm',
+  },
 ]

@@ -9,7 +9,8 @@ import {
   CONTROL_PORTS,
   CONTROL_UNITS,
   CTR,
-  POD_BRIDGE,
+  JOINED_MARK,
+  POD_INTERFACES,
   PROGRAMS,
   UNITS,
   WORKER_PORTS,
@@ -44,7 +45,7 @@ const POD_NETWORK = {
   plugins: [
     {
       type: 'bridge',
-      bridge: POD_BRIDGE,
+      bridge: POD_INTERFACES['kube-router'],
       isDefaultGateway: true,
       hairpinMode: true,
       ipam: { type: 'host-local', dataDir: '/run/cni-addresses' },
@@ -52,7 +53,7 @@ const POD_NETWORK = {
   ],
 }
 
-/** Never restarts a running service. `firewall` is the text of the nftables rules. */
+/** Interrupts no pod. `firewall` is the text of the nftables rules. */
 export async function prepareServer(
   { progress }: Session,
   server: PlatformServer,
@@ -74,13 +75,22 @@ export async function prepareServer(
     sysctl -q -p /etc/sysctl.d/keelson-kubernetes.conf
     mkdir -p /etc/kubelet.conf.d
     systemctl enable -q ${WORKER_UNITS.join(' ')}
-    systemctl start keelson-kubernetes-firewall keelson-kubernetes-proxy containerd`,
+    cd ${CONFIG}
+    cmp -s haproxy.cfg haproxy.loaded || systemctl try-restart keelson-kubernetes-proxy
+    cp haproxy.cfg haproxy.loaded
+    systemctl start keelson-kubernetes-firewall keelson-kubernetes-proxy containerd
+    [ ! -e ${JOINED_MARK} ] || systemctl start kubelet`,
   )
-  await forwardPodTraffic(server.host, POD_BRIDGE)
+  await forwardPodTraffic(server.host, POD_INTERFACES[plan.podNetwork])
 
+  if (downloads.images.length > 0) progress.note('importing images')
+  await importImages(server, downloads)
+}
+
+/** Gives containerd the archives that it has not imported yet. */
+export async function importImages(server: PlatformServer, downloads: Downloads): Promise<void> {
   // Pinned, because the kubelet would delete unused images that it cannot pull again.
   const install = `${CTR} images import --label io.cri-containerd.pinned=pinned $file`
-  if (downloads.images.length > 0) progress.note('importing images')
   await deliver(
     server,
     downloads.images.map((image) => ({ ...image, install })),
@@ -100,7 +110,8 @@ export async function deliver(
   for (const { digest, file, install } of files) {
     if (installed.includes(digest)) continue
 
-    await server.host.run(`cd ${PROGRAMS} && rm -f incoming && cat >incoming`, {
+    // A backup contains secrets.
+    await server.host.run(`umask 077 && cd ${PROGRAMS} && rm -f incoming && cat >incoming`, {
       input: createReadStream(file),
     })
     await runOn(
@@ -135,9 +146,16 @@ async function writeSettings(
 
   // kube-router adds the node's pod subnet to this file later.
   const cniFile = '/etc/cni/net.d/10-kuberouter.conflist'
-  if (await runOn(server, `[ -s ${cniFile} ] || echo missing`))
+  if (
+    plan.podNetwork === 'kube-router' &&
+    (await runOn(server, `[ -s ${cniFile} ] || echo missing`))
+  )
     files[cniFile] = JSON.stringify(POD_NETWORK)
 
+  for (const script of ['etcdctl', 'stop-pods']) {
+    const content = await readSystemdFile(`kubernetes/${script}`)
+    await writeFiles(server, [{ path: `${CONFIG}/${script}`, content, mode: '755' }])
+  }
   await writeFiles(
     server,
     Object.entries(files).map(([path, content]) => ({ path, content, mode: '644' })),
@@ -159,6 +177,9 @@ listen kubernetes
   timeout client 4h
   timeout server 4h
   option redispatch 1
-  default-server check on-marked-down shutdown-sessions
+  timeout check 10s
+  # An API server without its etcd member still accepts connections. Clients verify its certificate.
+  option httpchk GET /readyz
+  default-server check check-ssl verify none rise 1 fall 5 on-marked-down shutdown-sessions
 ${servers.join('')}`
 }

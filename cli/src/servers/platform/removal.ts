@@ -1,21 +1,23 @@
 /** Removes Kubernetes from a server, without touching the data of any volume. */
-import { runOn } from '../host/index.ts'
+import type { Session } from '../../verb/index.ts'
+import { type NamedHost, runOn, waitFor } from '../host/index.ts'
 import { forwardPodTraffic } from '../setup/index.ts'
+import { keepStoreMembers, SET_STORE_ASIDE, untilStoreServes } from './etcd.ts'
 import {
   AGENT_CSI_DROP_IN,
   CONFIG,
   CONTROL_UNITS,
-  CTR,
+  KUBECTL,
   PLATFORM_RECORD,
-  POD_BRIDGE,
+  POD_INTERFACES,
   PROGRAMS,
-  STORE_DATA,
   UNITS,
   WORKER_UNITS,
 } from './layout.ts'
+import { isControlNode } from './plan.ts'
 import { type PlatformPlan, type PlatformServer, writePlatformRecord } from './survey.ts'
 
-const GRACE_SECONDS = 30
+const POD_BRIDGE = POD_INTERFACES['kube-router']
 const ALL_UNITS = [...CONTROL_UNITS, ...WORKER_UNITS].join(' ')
 /** Pods' volumes and root file systems are mounted below these. */
 const STATE_DIRECTORIES = '/var/lib/kubelet /var/lib/containerd /run/containerd'
@@ -39,6 +41,8 @@ export async function uninstallPlatform(server: PlatformServer, plan: PlatformPl
   await runOn(
     server,
     `${STOP}
+    stop keelson-kubernetes-pods.service
+    systemctl kill --signal KILL containerd || true
     stop ${ALL_UNITS}
     rm -f ${AGENT_CSI_DROP_IN}
     (cd ${UNITS} && rm -f ${ALL_UNITS})
@@ -55,27 +59,38 @@ export async function forgetPlatform(server: PlatformServer): Promise<void> {
   await runOn(server, `rm -f ${PLATFORM_RECORD}; sync -f /etc`)
 }
 
-async function stopPods(server: PlatformServer): Promise<void> {
+/** Stops pods and unmounts their volumes, until the next boot. Ignores other kubelets. */
+export async function stopPods(server: NamedHost): Promise<void> {
   await runOn(
     server,
-    `[ -e ${UNITS}/containerd.service ] || exit 0
+    `[ -e ${CONFIG}/stop-pods ] && [ -e ${UNITS}/containerd.service ] || exit 0
+    systemctl stop kubelet
     systemctl start containerd
-    apps=$(${CTR} containers list -q 'labels."io.cri-containerd.kind"==container')
-    for id in $apps; do ${CTR} tasks kill $id 2>/dev/null || true; done
-    for _ in $(seq ${GRACE_SECONDS}); do
-      ${CTR} tasks list -q | grep -qxF "$apps" || break
-      sleep 1
-    done
-
-    # containerd deletes the killed tasks itself. With --all, a sandbox can survive.
-    for id in $(${CTR} tasks list -q); do ${CTR} tasks kill --signal KILL $id 2>/dev/null || true; done
-    for _ in $(seq ${GRACE_SECONDS}); do
-      [ -n "$(${CTR} tasks list -q)" ] || break
-      sleep 1
-    done
-    [ -z "$(${CTR} tasks list -q)" ] || { echo 'some containers do not stop' >&2; exit 1; }
-    systemctl kill --signal KILL containerd || true`,
+    ${CONFIG}/stop-pods`,
   )
+}
+
+/** Stops one node's pods, and makes the cluster of the `others` forget the node. */
+export async function leaveKubernetes(
+  session: Session,
+  server: PlatformServer,
+  others: readonly PlatformServer[],
+  plan: PlatformPlan,
+): Promise<void> {
+  const members = others.filter((one) => isControlNode(plan, one))
+  // The remaining members may need every vote.
+  for (const member of members) await untilStoreServes(session, member)
+
+  await stopPlatformControllers(server, plan)
+  await stopPods(server)
+  await keepStoreMembers(session, members[0]!, members)
+  await waitFor(session, 'the API server', () =>
+    runOn(members[0]!, `${KUBECTL} delete node ${server.name} --ignore-not-found`),
+  )
+
+  const controlPlane = plan.controlPlane.filter(({ name }) => name !== server.name)
+  for (const other of others)
+    await writePlatformRecord(other, { ...other.survey.record!, plan: { ...plan, controlPlane } })
 }
 
 async function removePodNetwork(
@@ -116,8 +131,7 @@ async function deleteFiles(server: PlatformServer): Promise<void> {
       find $directory -xdev -mindepth 1 -delete
     done
 
-    # It has the only copy of the apps' specs and passwords.
-    [ ! -d ${STORE_DATA}/member ] || mv ${STORE_DATA}/member "$(mktemp -d ${STORE_DATA}.removed-$(date +%F)-XXX)"
+    ${SET_STORE_ASIDE}
     rm -rf --one-file-system ${CONFIG} ${PROGRAMS} /etc/kubernetes /etc/cni/net.d /var/log/pods /var/log/containers
     rm -rf /run/cni-addresses /run/keelson-csi /run/keelson-kubectl
     rm -f /etc/modules-load.d/keelson-kubernetes.conf /etc/sysctl.d/keelson-kubernetes.conf`,

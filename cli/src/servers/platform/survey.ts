@@ -14,7 +14,14 @@ import {
   surveyHost,
   systemSection,
 } from '../survey/index.ts'
-import { JOINED_MARK, PLATFORM_RECORD } from './layout.ts'
+import type { DownloadAnswers } from './answers.ts'
+import {
+  CONTROL_MARK,
+  JOINED_MARK,
+  PLATFORM_RECORD,
+  type POD_INTERFACES,
+  STORE_DATA,
+} from './layout.ts'
 
 /** A node with its address on the cluster network. */
 export interface PlatformMember {
@@ -27,9 +34,16 @@ export interface PlatformPlan {
   readonly version: string
   /** Empty for none. */
   readonly domain: string
+  /** The range for load balancers; empty for none. */
+  readonly addresses: string
+  readonly podNetwork: keyof typeof POD_INTERFACES
   readonly podSubnet: string
   readonly serviceSubnet: string
   readonly storageClass: string
+  /** With absolute paths, for later commands. */
+  readonly sources: DownloadAnswers
+  /** The SHA-256 of the backup from which the cluster starts. */
+  readonly restoredFrom?: string | undefined
   /** The first one creates the Kubernetes cluster. */
   readonly controlPlane: readonly PlatformMember[]
 }
@@ -37,12 +51,15 @@ export interface PlatformPlan {
 /** What a server stores, so that any workstation can resume. */
 export interface PlatformRecord {
   readonly plan: PlatformPlan
-  readonly phase: 'installing' | 'installed' | 'removing'
+  readonly phase: 'installing' | 'installed' | 'upgrading' | 'removing'
 }
 
 interface PlatformFacts {
   readonly record: PlatformRecord | undefined
   readonly hasJoined: boolean
+  readonly hasControlPlane: boolean
+  /** Whether it has the data of a member of Kubernetes' etcd. */
+  readonly hasStore: boolean
   /** Files and units of any Kubernetes or containerd, including Keelson's. */
   readonly traces: readonly string[]
   readonly hasManagedAgent: boolean
@@ -70,6 +87,8 @@ const platformSection: SurveySection<PlatformFacts> = {
     say release "$(cat ${RELEASE_DIRECTORY}/VERSION)"
     say memory "$(awk '/^MemTotal/ { print $2 }' /proc/meminfo)"
     [ ! -e ${JOINED_MARK} ] || say joined yes
+    [ ! -e ${CONTROL_MARK} ] || say promoted yes
+    [ ! -d ${STORE_DATA}/member/wal ] || say store yes
     [ ! -x ${AGENT_DIRECTORY}/keelson-agent ] || say agent yes
     [ ! /proc/$(systemctl show -P MainPID keelson-agent)/ns/mnt -ef /proc/1/ns/mnt ] || say mounts shared
     for path in /etc/kubernetes /etc/cni/net.d /var/lib/kubelet /var/lib/containerd /var/lib/rancher /var/lib/k0s; do
@@ -82,6 +101,8 @@ const platformSection: SurveySection<PlatformFacts> = {
   parse: ({ all, decoded, has, one }) => ({
     record: parsePlatformRecord(decoded('record')),
     hasJoined: has('joined'),
+    hasControlPlane: has('promoted'),
+    hasStore: has('store'),
     traces: all('trace'),
     hasManagedAgent: has('agent'),
     sharesAgentMounts: has('mounts'),

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { PassThrough } from 'node:stream'
-import type { NamedHost, Report } from '../host/index.ts'
+import { inParallel, type NamedHost, type Report } from '../host/index.ts'
 import { controlPortsOf, NODE_PORTS } from './checks.ts'
 import type { Server } from './connect.ts'
 import { linkWith, type Planned } from './plan-server.ts'
@@ -71,7 +71,7 @@ export async function checkConnectivity(
   const servers = planned.filter(({ plan }) => plan.address && plan.replicationAddress)
   const targets = servers.filter((server) => endpointsOf(server).length > 0)
   await using listeners = new AsyncDisposableStack()
-  await Promise.all(targets.map((target) => listen(target, listeners)))
+  await Promise.all(targets.map((target) => listen(target, endpointsOf(target), listeners)))
   await Promise.all([
     ...servers.map((source) =>
       probe(
@@ -86,10 +86,42 @@ export async function checkConnectivity(
   ])
 }
 
-async function listen(server: Planned<Server>, listeners: AsyncDisposableStack): Promise<void> {
+/** Tests that all servers reach each other's endpoints, given as "address/protocol/port". */
+export async function checkEndpoints<S extends NamedHost>(
+  servers: readonly S[],
+  endpointsOn: (server: S) => readonly string[],
+  report: Report,
+): Promise<void> {
+  for (const target of servers) {
+    const endpoints = endpointsOn(target)
+    if (endpoints.length === 0) continue
+
+    await using listeners = new AsyncDisposableStack()
+    await listen(target, endpoints, listeners)
+
+    await inParallel(
+      servers.filter((one) => one !== target),
+      async ({ host, name }) => {
+        const failed = await host.run(`perl -e '${PROBE}' ${endpoints.join(' ')}`)
+        const closed = failed.match(/(tcp|udp)\/\d+/g)?.sort()
+        if (closed)
+          report.fail(
+            name,
+            `cannot reach ${target.name} on ${closed.join(', ')}; check the firewalls`,
+          )
+      },
+    )
+  }
+}
+
+async function listen(
+  server: NamedHost,
+  endpoints: readonly string[],
+  listeners: AsyncDisposableStack,
+): Promise<void> {
   const input = new PassThrough()
   const ready = Promise.withResolvers<string>()
-  const script = `perl -e '${LISTEN}' ${endpointsOf(server).join(' ')}`
+  const script = `perl -e '${LISTEN}' ${endpoints.join(' ')}`
   const ended = server.host.run(script, { input, onLine: ready.resolve }).catch(ready.reject)
   listeners.defer(async () => {
     input.end()

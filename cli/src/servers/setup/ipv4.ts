@@ -68,6 +68,16 @@ export function isHostRange(range: string, cidr: string): boolean {
   return inner[0] > outer[0] && inner[1] < outer[1]
 }
 
+/** Whether every address of a range is in one of the `others`. */
+export function isCovered(range: string, others: readonly string[]): boolean {
+  const [first, last] = boundsOf(range)
+  let next = first
+  for (const [start, end] of others.map(boundsOf).sort((a, b) => a[0] - b[0])) {
+    if (start <= next) next = Math.max(next, end + 1)
+  }
+  return next > last
+}
+
 /** The host addresses of a subnet before and after a range. */
 export function rangesOutside(range: string, cidr: string): string[] {
   const [inner, outer] = [boundsOf(range), boundsOf(cidr)]

@@ -5,6 +5,7 @@ import {
   API_PORT,
   endpointOf,
   orRetry,
+  refuseKubernetesNode,
   removeServer,
   untilStatus,
   waitFor,
@@ -40,6 +41,12 @@ export function checkLeaving(plane: ControlPlane, leaving: ListedServer, force: 
   const problem = whyNotRemove(etcd, leaving.address)
   if (problem)
     throw new KeelsonError('FAILED_PRECONDITION', `cannot remove ${leaving.name}: ${problem}`)
+  // The Kubernetes layer runs from the coordinator's release. A failed member stays replaceable.
+  if (etcd.healthy.some(({ address }) => address === leaving.address))
+    refuseKubernetesNode(
+      plane.nodes.find(({ meta }) => meta?.name === leaving.name),
+      'control-plane',
+    )
   if (force || !leaving.server?.state.isCoordinatorRunning) return
   const staying = etcd.healthy.filter(
     ({ address, state }) => address !== leaving.address && state.isCoordinatorRunning,

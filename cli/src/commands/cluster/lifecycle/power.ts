@@ -17,6 +17,7 @@ import {
   readBootId,
   readStatus,
   restartHost,
+  stopPods,
   untilStatus,
   waitFor,
 } from '../../../servers/index.ts'
@@ -64,9 +65,10 @@ export const shutdown: Verb = defineVerb({
   async run({ flags, session }) {
     using logins = createLogins(session, flags)
     const client = await session.client()
-    const { force } = flags
+    const { force, powerOff: stopsPods } = flags
     const { vmCount } = await client.call(ClusterServiceService.shutDownCluster, {
       force,
+      stopsPods,
       dryRun: true,
     })
     const servers = flags.powerOff ? await logInToAll(session, logins) : []
@@ -81,7 +83,7 @@ export const shutdown: Verb = defineVerb({
       ...(flags.powerOff ? [`Power off ${names.join(', ')}.`] : []),
     ]
     if (!(await approve(session, plan, flags))) return
-    await client.call(ClusterServiceService.shutDownCluster, { force, dryRun: false })
+    await client.call(ClusterServiceService.shutDownCluster, { force, stopsPods, dryRun: false })
     const { clusterId } = await untilStatus(session, 'the VMs to stop', (status) => {
       if (!status.shutdown) throw new KeelsonError('ABORTED', 'the cluster was started again')
       const [next] = status.shutdown.pending
@@ -89,6 +91,13 @@ export const shutdown: Verb = defineVerb({
       return next === undefined
     })
     const backup = await backUpBefore(session, 'shutdown')
+    // Pods must flush their data while all replicas are up. They start again with their nodes.
+    await inParallel(servers, (server) =>
+      stopPods(server).catch((error) => {
+        if (!force) throw error
+        session.progress.warn(`pods end with their node: ${errorChain(error)}`)
+      }),
+    )
     for (const isLast of [false, true])
       await inParallel(
         servers.filter(({ isControlPlane }) => isControlPlane === isLast),

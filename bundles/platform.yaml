@@ -1,0 +1,42 @@
+description: What platform install adds to its Kubernetes, with optional operators.
+from: paas-full
+components:
+  cilium:
+    optional: true
+    # kube-proxy and the nodes' nftables rules stay, so packets must take the kernel's own path.
+    values:
+      routingMode: native
+      autoDirectNodeRoutes: true
+      endpointRoutes: { enabled: true }
+      enableIPv4Masquerade: false
+      ipam: { mode: kubernetes }
+      cni: { binPath: /opt/keelson-kubernetes/cni }
+      hubble: { enabled: false }
+      operator: { replicas: 1 }
+    objects: []
+  fluxcd-operator: {}
+  fluxcd: {}
+  metallb:
+    optional: true
+    values:
+      # kube-router has the BGP port.
+      frrk8s: { enabled: false }
+      speaker:
+        # Control plane nodes run apps too.
+        ignoreExcludeLB: true
+        # The default is among DRBD's ports.
+        memberlist: { mlBindPort: 17946 }
+  postgres-operator: { dependsOn: [] }
+  postgres-backups: { optional: true, dependsOn: [cert-manager, postgres-operator] }
+  cert-manager: &optional { optional: true }
+  cert-manager-issuers: *optional
+  prometheus-operator-crds: *optional
+  victoria-metrics-operator: *optional
+  mariadb-operator: *optional
+  kafka-operator: *optional
+  clickhouse-operator: *optional
+  rabbitmq-operator: *optional
+  redis-operator: *optional
+  mongodb-operator: *optional
+  opensearch-operator: *optional
+  objectstorage-controller: *optional
