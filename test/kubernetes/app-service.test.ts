@@ -162,7 +162,7 @@ it("issues a new tenant's kubeconfig, which works only in its namespace and unti
   await expect(asTenant('get', 'postgreses', '-n', 'tenant-bank')).rejects.toThrow('Forbidden')
 
   const asLayer = '--as=system:serviceaccount:keelson-csi:keelson-kubernetes'
-  for (const namespace of ['tenant-fresh', 'kube-system']) {
+  for (const namespace of ['default', 'kube-system']) {
     await expect(kubectl('create', 'token', 'default', '-n', namespace, asLayer)).rejects.toThrow(
       'forbidden',
     )

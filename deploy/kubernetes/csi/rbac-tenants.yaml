@@ -19,10 +19,9 @@ rules:
   - apiGroups: [""]
     resources: [limitranges, serviceaccounts]
     verbs: [create, patch]
-  # For `keelson tenant kubeconfig`, a Role in each tenant's namespace allows tokens of that tenant's account.
   - apiGroups: [rbac.authorization.k8s.io]
-    resources: [roles]
-    verbs: [create, patch, bind, escalate]
+    resources: [clusterroles]
+    verbs: [bind]
     resourceNames: ["keelson:kubeconfig"]
   # Security groups become policies, which find pods by labels; whose a pod is, its owners tell.
   - apiGroups: [sdn.cozystack.io]
@@ -85,3 +84,13 @@ subjects:
   - kind: ServiceAccount
     name: keelson-kubernetes
     namespace: keelson-csi
+---
+# For tenants' kubeconfigs. The layer binds it to itself in each tenant's namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: keelson:kubeconfig
+rules:
+  - apiGroups: [""]
+    resources: [serviceaccounts/token]
+    verbs: [create]

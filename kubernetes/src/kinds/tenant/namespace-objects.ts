@@ -20,7 +20,6 @@ const BINDINGS: ObjectKind = {
   plural: 'rolebindings',
   namespaced: true,
 }
-const ROLES: ObjectKind = { ...BINDINGS, kind: 'Role', plural: 'roles' }
 const LAYER_ACCOUNT = {
   kind: 'ServiceAccount',
   name: 'keelson-kubernetes',
@@ -43,7 +42,7 @@ export function tenantNamespaceObjects(
   const cilium = { metadata: { name: namespace, ownerReferences: [owner] } }
   const all: readonly TenantOwnedObject[] = [
     ...networkPolicies(seat),
-    ...tokenRight(namespace),
+    tokenRight(namespace),
     { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
     // The binding comes first, so that the account's first token already has its rights.
     binding(seat),
@@ -57,25 +56,12 @@ export function tenantNamespaceObjects(
   }))
 }
 
-/** Lets the layer issue tokens for the tenant's account, and for no other. */
-function tokenRight(namespace: string): readonly InstallManifest[] {
-  const metadata = { name: 'keelson:kubeconfig', namespace }
-  const rules = [
-    {
-      apiGroups: [''],
-      resources: ['serviceaccounts/token'],
-      resourceNames: [namespace],
-      verbs: ['create'],
-    },
-  ]
-  const roleRef = { apiGroup: RBAC, kind: ROLES.kind, name: metadata.name }
-  const role = { metadata, rules }
-  const roleBinding = { metadata, roleRef, subjects: [LAYER_ACCOUNT] }
-
-  return [
-    { kind: ROLES, object: role },
-    { kind: BINDINGS, object: roleBinding },
-  ]
+/** Lets the layer issue tokens in the tenant's namespace. */
+function tokenRight(namespace: string): InstallManifest {
+  const name = 'keelson:kubeconfig'
+  const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name }
+  const object = { metadata: { name, namespace }, roleRef, subjects: [LAYER_ACCOUNT] }
+  return { kind: BINDINGS, object }
 }
 
 /** Apps that a tenant turns on for itself and all below it. */
