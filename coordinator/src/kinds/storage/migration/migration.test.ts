@@ -114,6 +114,17 @@ describe('a storage migration', () => {
     expect([placesOf(cluster), placesOf(cluster, 'old')]).toEqual(['a/q', 'a/p'])
   })
 
+  it('restores a snapshot that stayed behind without the class that rules out its pool', async () => {
+    const cluster = await unreplicated(SNAPSHOT, 'class create gold --pool q')
+    cluster.run('MigrateVolume', 'v', { volume: 'v', storageClass: 'gold', leaveSnapshots: true })
+    cluster.settle()
+
+    await cluster.script('snapshot restore s --volume old')
+
+    expect([placesOf(cluster), placesOf(cluster, 'old')]).toEqual(['a/q', 'a/p'])
+    expect(cluster.state.volumes.get('old')!.spec).toMatchObject({ storageClass: '', pool: '' })
+  })
+
   it('keeps other users away from both copies', async () => {
     const cluster = await unreplicated()
     cluster.run('MigrateVolume', 'v', { volume: 'v', replicas: 2 })

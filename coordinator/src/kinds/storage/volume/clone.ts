@@ -55,8 +55,15 @@ import {
 import { replicaWaits } from '../replica/waits.ts'
 import { dropSnapshots } from '../snapshot/consistency-group.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
-import { leaveCrowdedGroups, requireTenantRules } from './copy-rules.ts'
-import { atLeast, copiedSpec, isRepeatedCopy, originOf, recordProtection } from './copy-spec.ts'
+import { isLeftOutsideClass, leaveCrowdedGroups, requireTenantRules } from './copy-rules.ts'
+import {
+  atLeast,
+  copiedSpec,
+  isRepeatedCopy,
+  originOf,
+  recordProtection,
+  specWithoutClass,
+} from './copy-spec.ts'
 import { prepareImageSource } from './image-source.ts'
 import { markDeleting } from './volume.ts'
 
@@ -77,7 +84,10 @@ export function decideRestoreSnapshot(
   const { sizeBytes: least } = snapshot.status
   const source = findVolume(state, snapshot.spec.volume)
   const sizeBytes = atLeast(least, command.sizeBytes, `snapshot "${command.snapshot}"`, 'a volume')
-  const { notes, spec: base } = copiedSpec(state, source, command, command.snapshot)
+  const losesClass =
+    !command.storageClass && !isPlacedLater && isLeftOutsideClass(state, snapshot, source)
+  const deriveSpec = losesClass ? specWithoutClass : copiedSpec
+  const { notes, spec: base } = deriveSpec(state, source, command, command.snapshot)
   const protection = command.deletionProtection && { deletionProtection: true }
   const spec = { ...base, ...protection, sizeBytes }
   const draft = createDraft(state, stamp)

@@ -1,9 +1,18 @@
 /** Keeps hard placement rules true for a copy, which starts in its source's pools unscheduled. */
-import { type GroupRule, localName, NO_RULES, type Volume } from '@keelson/shared/model'
+import {
+  type GroupRule,
+  hasSnapshotCopy,
+  localName,
+  NO_RULES,
+  type Snapshot,
+  snapshotCopies,
+  type Volume,
+} from '@keelson/shared/model'
 import { brokenTenantRule, brokenVolumeRules } from '../../../placement/index.ts'
-import type { Draft } from '../../../state/index.ts'
+import type { Draft, StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isUnconstrained } from '../../common/rules.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
 
 /** Raises FAILED_PRECONDITION if a copy for another tenant may not be where its source is. */
 export function requireTenantRules(draft: Draft, name: string, source: Volume): void {
@@ -44,10 +53,35 @@ export function leaveCrowdedGroups(draft: Draft, name: string): readonly string[
 function isCrowded({ state }: Draft, volume: Volume, group: GroupRule): boolean {
   if (group.relation !== 'Apart' || group.strength !== 'Required') return false
 
-  // The pool may break other rules too, so only a difference shows the group's effect.
-  const brokenWith = (groups: readonly GroupRule[]): string => {
-    const spec = { ...volume.spec, rules: { ...NO_RULES, groups } }
-    return JSON.stringify(brokenVolumeRules(state, { ...volume, spec }))
-  }
-  return brokenWith([group]) !== brokenWith([])
+  return breaks(state, volume, { rules: { ...NO_RULES, groups: [group] } })
+}
+
+/** Whether a storage migration left the snapshot in pools that its volume's class rules out. */
+export function isLeftOutsideClass(state: StateView, snapshot: Snapshot, source: Volume): boolean {
+  const current = dataReplicas(source)
+  const [template] = current
+  const { pool, storageClass } = source.spec
+  if (!template || storageClass === '') return false
+  if (current.some((replica) => hasSnapshotCopy(snapshot, replica))) return false
+
+  const replicas = snapshotCopies(snapshot).map((copy) => ({
+    ...template,
+    node: copy.node,
+    pool: copy.pool,
+  }))
+  return breaks(
+    state,
+    { ...source, status: { ...source.status, replicas } },
+    { pool, storageClass },
+  )
+}
+
+/** Whether the volume's pools break these constraints, regardless of any others. */
+function breaks(state: StateView, volume: Volume, constraints: Partial<Volume['spec']>): boolean {
+  // Only a replica's first violation is reported, so another constraint could hide these.
+  const unconstrained = { ...volume.spec, nodes: [], pool: '', rules: NO_RULES, storageClass: '' }
+  const violations = (spec: Volume['spec']): string =>
+    JSON.stringify(brokenVolumeRules(state, { ...volume, spec }))
+
+  return violations({ ...unconstrained, ...constraints }) !== violations(unconstrained)
 }

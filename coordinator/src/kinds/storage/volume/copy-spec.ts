@@ -34,6 +34,25 @@ export function copiedSpec(
   return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
 }
 
+/** Like `copiedSpec`, for a copy in a pool that its source's class rules out. */
+export function specWithoutClass(
+  state: StateView,
+  source: Volume,
+  { replicas = 0 }: Pick<CommandOf<'CloneVolume'>, 'replicas'>,
+  snapshot: string,
+): ReturnType<typeof copiedSpec> {
+  // The copy must stay encrypted even if only the class required that.
+  const encryption = protectionOf(state, source).encrypted && { encrypted: true }
+  const classless = { ...source.spec, ...encryption, pool: '', storageClass: '' }
+  const { notes, spec } = copiedSpec(state, { ...source, spec: classless }, { replicas }, snapshot)
+
+  const { storageClass } = source.spec
+  const note =
+    `the volume gets no storage class, because its snapshot is in a pool outside class "${storageClass}"; ` +
+    `to move it there, use keelson volume migrate --class ${storageClass}`
+  return { spec, notes: [...notes, note] }
+}
+
 /** The event reaches the users of clients that show no warnings, such as the CSI driver. */
 export function recordProtection(
   draft: Draft,
