@@ -140,3 +140,29 @@ it('resends a suspended write of a diskless writer to the replica that missed it
     faults.cutLink(writer, b)
     await untilWritten(scenario)
   }))
+
+it('resyncs a write that a migration target lost with its link to a diskless source', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, guestsOf, host, run, state, until, wait, world } = scenario
+    const target = await createVm('web', 2)
+    const volume = () => state().volumes.get('web-root')!.status
+    const [other = '', source = ''] = volume().replicas.flatMap(({ node }) =>
+      node === target ? [] : node,
+    )
+    await run('MoveVirtualMachine', { name: 'web', toNode: source })
+    await until(() => guestsOf('web').includes(source) && volume().attachments?.length === 1)
+    await wait(2_000)
+
+    for (const guest of host(source).vms.guests.values()) guest.isBusy = true
+    await run('MoveVirtualMachine', { name: 'web', toNode: target })
+    await until(() => host(target).vms.guests.size > 0)
+    world.replication.dropPackets(source, target)
+    await wait(2_000)
+    const reconnect = faults.cutLink(source, target)
+    await wait(3_000)
+    reconnect()
+    await wait(10_000)
+
+    faults.isolate(other)
+    await untilWritten(scenario)
+  }))

@@ -224,7 +224,12 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
   for (const end of link.ends) {
     if (!end.primary) continue
     // The others may have got different parts of what it wrote last.
-    for (const other of activeLinks(group, peerOf(link, end))) runSyncHandshake(group, other, false)
+    const cutOff = peerOf(link, end)
+    for (const other of activeLinks(group, cutOff)) {
+      // A second primary must not become the source for a peer that still gets those writes.
+      const isAhead = connectedTo(group, end).includes(peerOf(other, cutOff))
+      if (!cutOff.primary || !isAhead) runSyncHandshake(group, other, false)
+    }
   }
 }
 
