@@ -63,12 +63,23 @@ it('runs every example', async () => {
 })
 
 /** Without IDs, times and ages, which differ between two runs. */
-function comparable({ code, stdout }: Outcome): string {
-  const masked = stdout.replace(
+function comparable(text: string): string {
+  const masked = text.replace(
     /[0-9a-f]{8}[0-9a-f-]*|\d{4}-\d\d-\d\d[T ][\d:.]+|(\d[\d.]* ?(ms|s|m|h))+\b/g,
     '#',
   )
-  return `${code}\n${masked.replace(/ +/g, ' ')}`
+  return masked.replace(/ +/g, ' ')
+}
+
+/** JSON is parsed, because its objects may gain fields. */
+function resultOf({ code, stdout }: Outcome) {
+  try {
+    const mask = (_: string, value: unknown) =>
+      typeof value === 'string' ? comparable(value) : value
+    return { code, json: JSON.parse(stdout, mask) }
+  } catch {
+    return { code, text: comparable(stdout) }
+  }
 }
 
 it.skipIf(!hasCommit(RELEASE))('gives former spellings their output and exit codes', async () => {
@@ -86,7 +97,7 @@ it.skipIf(!hasCommit(RELEASE))('gives former spellings their output and exit cod
       const before = await runExample(cluster, line, released)
       if (!before) return
 
-      expect(comparable((await runExample(cluster, line))!), line).toBe(comparable(before))
+      expect(resultOf((await runExample(cluster, line))!), line).toMatchObject(resultOf(before))
       compared++
     }, 120_000)
   }
