@@ -152,6 +152,8 @@ function flagsOf(directory: string, etcdPort: number, port: number) {
       'http://127.0.0.1:0',
     ],
     'kube-apiserver': [
+      // On a busy machine, the first OpenAPI document takes longer than the default minute.
+      '--request-timeout=4m',
       '--etcd-servers',
       etcd,
       '--bind-address',

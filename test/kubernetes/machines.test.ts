@@ -421,7 +421,8 @@ it('migrates machines off a host that is drained, also with a pending restart', 
     metadata: { name: 'launcher', namespace: SPACE, labels: { 'keelson.io/machine': record } },
     spec: { nodeName: host, containers: [{ name: 'compute', image: 'launcher' }] },
   })
-  expect(await keelson('node', 'drain', host, '--timeout', '5m')).toMatchObject({ code: 0 })
+  const drained = await keelson('node', 'drain', host, '--timeout', '5m')
+  expect(drained.code, drained.stdout + drained.stderr).toBe(0)
   const other = await shows(new RegExp(`^(?!${host}$)sim-`), ...place)
   const instance = ['get', 'virtualmachineinstances', 'vm-instance-web', ...IN]
   expect(await kubectl(...instance, '-o', 'jsonpath={.status.nodeName}')).toBe(other)
