@@ -56,7 +56,7 @@ it('installs, starts what is configured, upgrades under volumes, and leaves the 
   const fenced = await host.ok(`
     cd /etc/keelson/fencer && umask 027
     ${keelson} cluster token create --user fencer --role fencer | sed -n 's/^Token: *//p' >token
-    sed -n '/BEGIN/,/END/s/^ *//p' /var/lib/keelson/config.yaml >ca.pem
+    sed -n '/-BEGIN/,/-END/s/^ *//p' /var/lib/keelson/config.yaml >ca.pem
     echo 'nodes: { n1: { address: "redfish://127.0.0.1:${await freePort()}/Systems/1", username: a, password: b } }' >bmcs.yaml
     echo 'OPTIONS=--name f1' >/etc/keelson/fencer.env
     systemctl enable --now keelson-fencer

@@ -113,7 +113,7 @@ it('upgrades a fencer, after a rollback', async () => {
     (set -- configure 0; package=keelson-fencer unit=keelson-fencer\n${postinst})
     cd /etc/keelson/fencer && umask 027
     echo '${token}' >token
-    sed -n '/BEGIN/,/END/s/^ *//p' /var/lib/keelson/config.yaml >ca.pem
+    sed -n '/-BEGIN/,/-END/s/^ *//p' /var/lib/keelson/config.yaml >ca.pem
     echo 'nodes: { b: { address: "redfish://127.0.0.1:8443/redfish/v1/Systems/1", username: u, password: p } }' >bmcs.yaml
     systemctl enable -q --now keelson-fencer`)
   await expect
