@@ -124,6 +124,7 @@ export function createVmServices(
     arrivals: createIncomingMigrations({
       ...parts,
       libvirtUri,
+      isSecondary: (volume) => cluster?.standings().get(volume)?.isSecondary === true,
       warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
     }),
     freezer: createFreezer({ ...parts, signal }),

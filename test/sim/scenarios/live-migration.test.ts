@@ -78,6 +78,29 @@ it('keeps the unreported writes of a source that reboots with a failing disk', (
     await until(() => isWriting('web'))
   }))
 
+it('keeps the guest on the source if DRBD demotes the target during the copy', () =>
+  runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until, wait }) => {
+    const source = await createVm('web', 3)
+    const [guest] = host(source).vms.guests.values()
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+    const target = host(state().virtualMachines.get('web')!.status.targetNode)
+
+    guest!.isBusy = true
+    await until(() => target.vms.guests.size > 0, 1)
+    const reconnect = faults.cutReplication(target.name)
+    host(source).vms.write()
+    reconnect()
+    await until(() => target.replicated.list()[0]?.role === 'Secondary', 1)
+    await wait(3_000)
+
+    guest!.isBusy = false
+    await wait(20_000)
+    expect(state().operations.get(name)?.phase).toBe('Failed')
+    expect([...host(source).vms.guests.values()][0]).toBe(guest)
+    expect(isWriting('web')).toBe(true)
+  }))
+
 it('does not call a VM Ready while its target fails to take it over', () =>
   runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until, wait }) => {
     const source = await createVm('web', 3)

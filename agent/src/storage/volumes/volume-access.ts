@@ -57,7 +57,10 @@ function consentOf(
   return replication.peers.every(({ node }) => linked.has(node)) ? 'Given' : 'Unknown'
 }
 
-/** A replicated one of `volumes` that is not connected to `node`, as the kernel says now. */
+/**
+ * A replicated one of `volumes` that is not connected to a primary on `node`, as the kernel says
+ * now. After even a brief link failure, DRBD demotes a migration's target and fails its I/O.
+ */
 export async function findDisconnectedVolume(
   desired: DesiredState | undefined,
   driver: Pick<ReplicationDriver, 'read'> | undefined,
@@ -66,6 +69,7 @@ export async function findDisconnectedVolume(
 ): Promise<string | undefined> {
   const asked = desired?.replicas.filter((one) => one.replication && volumes.includes(one.volume))
   const seen = await Promise.all((asked ?? []).map(({ volumeUid }) => driver?.read(volumeUid)))
-  const reaches = (at: number) => seen[at]?.peers.some((one) => one.node === node && isLinked(one))
+  const reaches = (at: number) =>
+    seen[at]?.peers.some((one) => one.node === node && isLinked(one) && one.role !== 'Secondary')
   return asked?.find((_, at) => !reaches(at))?.volume
 }

@@ -34,6 +34,8 @@ export interface IncomingMigrationOptions {
   readonly system: VmSystem
   readonly sockets: MigrationSockets
   readonly proof: () => Promise<PeerCredentials>
+  /** Whether DRBD has yet to promote the volume on this node. */
+  readonly isSecondary: (volume: string) => boolean
   /** Runs a task with exclusive access to a VM. */
   readonly run: <T>(uid: string, task: () => Promise<T>) => Promise<T>
   readonly onNews: (uid: string) => void
@@ -109,6 +111,13 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
         'UNAVAILABLE',
         "the VM's volumes may no longer be used on the target node",
       )
+
+    // The source ends the migration if it finds this node secondary, which then means a demotion.
+    const secondary = volumesOf(spec).find(options.isSecondary)
+    if (secondary !== undefined) {
+      throw new KeelsonError('UNAVAILABLE', `waits for volume ${secondary} to become primary`)
+    }
+
     // What is left of an earlier try is older than the guest by now.
     if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
     for (const disk of spec.disks) await system.prepareIncomingDisk(disk)

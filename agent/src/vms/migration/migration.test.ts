@@ -213,7 +213,7 @@ describe('a guest', () => {
     const before = from.state()
     from.tell({ apart: ['data'] })
     send(from, to)
-    const why = `migration to ${to.place.node} failed: volume data is not connected to ${to.place.node}`
+    const why = `migration to ${to.place.node} failed: volume data is not connected to ${to.place.node}, or not primary there`
     await expect.poll(() => from.told()?.message).toBe(why)
     from.tell({ apart: [] })
     expect(await follow(from, to)).toBe(from)

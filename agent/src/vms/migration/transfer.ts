@@ -19,7 +19,7 @@ export interface TransferOptions extends DirectOptions {
   readonly directory: string
   readonly system: VmSystem
   readonly sockets: MigrationSockets
-  /** A volume of the VM whose writes do not currently reach `node`, if there is one. */
+  /** A volume of the VM whose writes do not currently reach a primary on `node`, if any. */
   readonly findApart: (uid: string, node: string) => Promise<string | undefined>
 }
 
@@ -54,7 +54,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     if (volume !== undefined)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `volume ${volume} is not connected to ${peer.node}`,
+        `volume ${volume} is not connected to ${peer.node}, or not primary there`,
       )
   }
 
