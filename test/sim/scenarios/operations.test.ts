@@ -95,3 +95,33 @@ it('deletes a destroyed node that has a snapshot of a rescue disk', () =>
     await run('LoseNode', { node, acceptDataLoss: true })
     await until(() => !state().nodes.has(node))
   }))
+
+it('rolls back to a snapshot that was taken after a cancelled resize', () =>
+  runScenario({}, async (scenario) => {
+    const { admin, complete, createVolume, faults, run, state, until, wait } = scenario
+    await createVolume('data', { replicas: 3 })
+    const { sizeBytes } = state().volumes.get('data')!.spec
+
+    // The backing devices grow, but DRBD's device cannot.
+    const reconnect = faults.cutReplication('n3')
+    await run('ResizeVolume', { name: 'data', sizeBytes: 2 * sizeBytes })
+    await wait(5_000)
+    const { name } = state().runningOperation('VolumeResize', 'volume/data')!.meta
+    await run('CancelOperation', { name })
+    await wait(1_000)
+    reconnect()
+    await wait(10_000)
+
+    const named = { name: 'later', labels: {}, dryRun: false }
+    await complete(
+      admin.sendCommand((admission) => createSnapshotCommand(admission, ACTOR, named, 'data')),
+    )
+    await until(() => state().snapshots.get('later')?.status.phase === 'Ready')
+    await run('RollbackSnapshot', { snapshot: 'later' })
+
+    await until(() => !state().runningOperation('VolumeRollback', 'volume/data'))
+    expect(state().volumes.get('data')!.status).toMatchObject({
+      phase: 'Ready',
+      actualSizeBytes: sizeBytes,
+    })
+  }))

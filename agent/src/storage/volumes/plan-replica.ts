@@ -142,9 +142,12 @@ function planPresence(
       ? minimalReplicaPlan(wanted, 'Pending', `waiting for snapshot ${source}`)
       : minimalReplicaPlan(wanted, 'Failed', `snapshot ${source} is not on this node`)
   }
+
+  // A cancelled resize can leave a device, and so its snapshots, larger than the volume.
+  const sizeBytes = Math.max(wanted.sizeBytes, listing.snapshots.get(source)?.sizeBytes ?? 0)
   return {
     ...minimalReplicaPlan(wanted, 'Pending', makingOf(wanted)),
-    step: ensure(wanted, pool, 'it does not exist yet', true),
+    step: ensure({ ...wanted, sizeBytes }, pool, 'it does not exist yet', true),
   }
 }
 
