@@ -31,6 +31,8 @@ export interface DrbdContext {
   readonly records: RecordStore
   readonly watch: KernelWatch
   readonly attempts: RetryTracker
+  /** The UIDs of the resources whose connections the recovery loop is replacing. */
+  readonly reconnecting: Set<string>
   /** Brings up a resource that the kernel does not have, together with others that wait. */
   readonly bringUp: (name: string) => Promise<void>
   readonly warn: (message: string) => void

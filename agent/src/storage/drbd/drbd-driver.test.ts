@@ -21,7 +21,10 @@ beforeEach(async () => {
 afterEach(() => rm(stateDirectory, { recursive: true }))
 
 /** A driver that has begun to follow the kernel, which has told nothing yet. */
-async function beginDriver(answer: () => Promise<void> = async () => undefined) {
+async function beginDriver(
+  answer: () => Promise<void> = async () => undefined,
+  moduleVersion = '8.4.11',
+) {
   const clock = createFakeClock()
   const commands: string[] = []
   const following = Promise.withResolvers<(line: string) => void>()
@@ -44,7 +47,7 @@ async function beginDriver(answer: () => Promise<void> = async () => undefined) 
     clock,
     host: {
       name: 'n1',
-      prepare: async () => profileOf('8.4.11', '9.22.0'),
+      prepare: async () => profileOf(moduleVersion, '9.22.0'),
       readLinkSpeeds: async () => new Map(),
       findHolders: async () => [],
       async follow(_args, onLine) {
@@ -89,3 +92,33 @@ it('does nothing any more once it is stopped, also if the time of two primaries 
   await clock.settle()
   expect(clock.nextTimerAt()).toBeUndefined()
 })
+
+it.each([
+  ['connects again', ['Unconnected', 'Connecting'], 'Connecting'],
+  ['refuses the peer', [], 'StandAlone'],
+])(
+  'reports no dropped connection during a recovery, after which DRBD %s',
+  async (_, next, last) => {
+    const peers = [{ node: 'n2', nodeId: 1 }]
+    await (await openRecords(stateDirectory)).save({ ...newRecord(configFixture()), peers })
+    const { clock, commands, driver, tell } = await beginDriver(undefined, '9.3.3')
+    const connection = 'connection name:data peer-node-id:1 conn-name:n2 connection:'
+    tell('exists resource name:data role:Secondary suspended:no')
+    tell(`exists ${connection}Timeout`)
+    tell('exists -')
+    const { list, stop } = await driver
+    const reported = () => list().get('volume-a').peers[0].connection
+
+    await clock.advance(90_000)
+    expect(commands.at(-1)).toBe('drbdsetup disconnect data 1 --force=yes')
+    tell(`change ${connection}StandAlone`)
+    await clock.settle()
+    expect(commands.at(-1)).toBe('drbdsetup connect data 1')
+    expect(reported()).toBe('Connecting')
+
+    for (const state of next) tell(`change ${connection}${state}`)
+    await clock.advance(3_000)
+    expect(reported()).toBe(last)
+    await stop()
+  },
+)

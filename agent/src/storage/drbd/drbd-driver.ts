@@ -113,6 +113,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     records,
     watch,
     attempts: createRetryTracker(clock, options.rng ?? systemRng),
+    reconnecting: new Set(),
     bringUp: createBringUp(clock, tools, files),
     warn,
   }

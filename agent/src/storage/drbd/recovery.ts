@@ -4,10 +4,18 @@ import { sameData } from '@keelson/shared/model'
 import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
 import type { DrbdContext } from './context.ts'
 import { reconnect } from './handshake.ts'
-import { findHealthProblems, type HealthHistory, type HealthProblem } from './kernel/index.ts'
+import {
+  findHealthProblems,
+  type HealthHistory,
+  type HealthProblem,
+  type KernelResource,
+} from './kernel/index.ts'
+import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
 const LOOK_MS = 30_000
+/** How long the kernel's events may lag behind a command. */
+const EVENT_MS = 3_000
 
 /**
  * Starts the checks. The returned function stops them and waits for a running recovery. A recovery
@@ -39,8 +47,9 @@ export function startRecoveryLoop(
       warn(`volume ${record.name} ${problem.text}`)
       await run(record.uid, async () => {
         // Roles may have changed while this waited, and with them the direction of a resync.
-        if (check().problems.some((one) => sameData(one, problem)))
-          await help(context, record, problem)
+        if (!problem.remedy || !check().problems.some((one) => sameData(one, problem))) return
+
+        await recover(context, record, problem)
       })
     }
   }
@@ -59,17 +68,50 @@ export function startRecoveryLoop(
   }
 }
 
-async function help(
+/** Applies a remedy. The connections that it drops are reported as Connecting meanwhile. */
+async function recover(
+  context: DrbdContext,
+  record: ResourceRecord,
+  problem: HealthProblem,
+): Promise<void> {
+  const { reconnecting, watch } = context
+  const isDropped = (): boolean => hasDroppedPeer(record, watch.find(record.name))
+
+  // Without this wait, the old connection would pass for the new one.
+  const awaitDrop = async (): Promise<void> => void (await watch.until(isDropped, EVENT_MS))
+
+  reconnecting.add(record.uid)
+  try {
+    await applyRemedy(context, record, problem, awaitDrop)
+    await watch.until(() => !isDropped(), EVENT_MS)
+  } finally {
+    reconnecting.delete(record.uid)
+  }
+
+  // DRBD has refused the new connection, and no further event would get that reported.
+  if (isDropped()) await watch.refresh()
+}
+
+async function applyRemedy(
   context: DrbdContext,
   { name, minor }: ResourceRecord,
   { remedy, nodeId = 0 }: HealthProblem,
+  whileDisconnected: () => Promise<void>,
 ): Promise<void> {
   const { tools, files, findHolders } = context
-  if (remedy === 'restart') {
-    // The kernel ends the forced errors when the last holder closes the device.
-    if ((await findHolders(`/dev/drbd${minor}`)).length > 0) return
-    await tools.setup(['down', name])
-    await tools.adm(files.pathOf(name), ['adjust', name])
-  }
-  if (remedy === 'reconnect') await reconnect(context, name, nodeId)
+  if (remedy === 'reconnect') return reconnect(context, name, nodeId, whileDisconnected)
+
+  // The kernel ends the forced errors when the last holder closes the device.
+  if ((await findHolders(`/dev/drbd${minor}`)).length > 0) return
+
+  await tools.setup(['down', name])
+  await whileDisconnected()
+  await tools.adm(files.pathOf(name), ['adjust', name])
+}
+
+function hasDroppedPeer({ peers }: ResourceRecord, kernel: KernelResource | undefined): boolean {
+  return peers.some(({ nodeId }) => {
+    const peer = findPeer(kernel, nodeId)
+    return peer === undefined || peer.connection === 'StandAlone'
+  })
 }

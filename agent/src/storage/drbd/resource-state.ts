@@ -12,6 +12,7 @@ export interface ListSources {
   readonly records: Pick<DrbdContext['records'], 'all'>
   readonly watch: Pick<DrbdContext['watch'], 'find'>
   readonly deviceDirectory: string
+  readonly reconnecting?: ReadonlySet<string>
 }
 
 const GIVEN_UP: Omit<PeerState, 'node'> = {
@@ -24,12 +25,23 @@ const GIVEN_UP: Omit<PeerState, 'node'> = {
 
 /** Every resource that has a record, by uid; one that is down is `Unconfigured`. */
 export function listResources(sources: ListSources): ReadonlyMap<string, ResourceState> {
-  const { records, watch, deviceDirectory } = sources
+  const { records, watch, deviceDirectory, reconnecting } = sources
   const states = records.all().map((record) => {
     const devicePath = devicePathOf(deviceDirectory, record.name)
-    return [record.uid, stateOf(record, watch.find(record.name), devicePath)] as const
+    const state = stateOf(record, watch.find(record.name), devicePath)
+    if (!reconnecting?.has(record.uid)) return [record.uid, state] as const
+
+    return [record.uid, { ...state, peers: state.peers.map(asConnecting) }] as const
   })
   return new Map(states)
+}
+
+/**
+ * The peer as reported while the agent itself sets up the connection. The coordinator takes
+ * StandAlone to mean that DRBD has refused the peer, as it does after a split brain.
+ */
+export function asConnecting(peer: PeerState): PeerState {
+  return peer.connection === 'StandAlone' ? { ...peer, connection: 'Connecting' } : peer
 }
 
 function stateOf(

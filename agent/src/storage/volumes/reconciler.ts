@@ -22,6 +22,7 @@ import {
 } from '@keelson/shared/runtime'
 import type { ProvisionedItem } from '../../ledger/index.ts'
 import { type CreateDriver, describeError, startRunner } from '../../reconcile/index.ts'
+import { asConnecting } from '../drbd/index.ts'
 import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
 import { withholdEpoch } from './epochs.ts'
 import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
@@ -382,9 +383,7 @@ function whileConnecting(
   const { replication } = shown
   const step = executor.running(item)?.step
   if (!replication || step?.type !== 'EnsureResource') return shown
-  const peers = replication.peers.map((peer) =>
-    peer.connection === 'StandAlone' ? { ...peer, connection: 'Connecting' } : peer,
-  )
+  const peers = replication.peers.map(asConnecting)
   // The first sync promotes the device briefly, which an attach must not mistake for its own work.
   const { firstSync, primary } = step.resource.replication
   const isSeeding = firstSync !== undefined && !primary && replication.role === 'Primary'

@@ -101,27 +101,13 @@ function areApart(one: Replica, other: Replica): boolean {
  * and every connection is StandAlone for a moment after a boot.
  */
 function haveDiverged(one: Replica, other: Replica): boolean {
-  if (!areApart(one, other) || followSameNode(one, other)) return false
+  if (!areApart(one, other)) return false
   const sides = [one, other]
   if (sides.some(({ replication }) => replication?.disk === 'Inconsistent')) return false
   if (sides.every(({ replication }) => replication?.quorum === undefined)) return true
   // DRBD itself resyncs a side without quorum from the side that has it.
   if (lacksQuorum(one) !== lacksQuorum(other)) return false
   return outOfSyncBytes(one, other.node) > 0 && outOfSyncBytes(other, one.node) > 0
-}
-
-/**
- * Whether both replicas are connected to one primary or up-to-date replica, and so have its data.
- * Both can have marked its writes as out of sync, which an agent clears by reconnecting them.
- */
-function followSameNode(one: Replica, other: Replica): boolean {
-  const sourcesOf = (replica: Replica): string[] =>
-    (replica.replication?.peers ?? [])
-      .filter(({ disk, role }) => disk === 'UpToDate' || role === 'Primary')
-      .map(({ node }) => node)
-      .filter((node) => isConnected(replica, node))
-
-  return sourcesOf(one).some((node) => sourcesOf(other).includes(node))
 }
 
 function lacksQuorum({ replication }: Replica): boolean {
