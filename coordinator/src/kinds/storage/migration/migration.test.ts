@@ -116,11 +116,20 @@ describe('a storage migration', () => {
 
   it('restores a snapshot that stayed behind without the class that rules out its pool', async () => {
     const cluster = await unreplicated(SNAPSHOT, 'class create gold --pool q')
+    const vmDiskLimits = { iops: 100, bytesPerSecond: 0 }
+    const spec = { ...cluster.state.classes.get('gold')!.spec, vmDiskLimits }
+    cluster.run('UpdateClass', 'gold', { name: 'gold', spec, expectedResourceVersion: 0 })
     cluster.run('MigrateVolume', 'v', { volume: 'v', storageClass: 'gold', leaveSnapshots: true })
     cluster.settle()
 
-    await cluster.script('snapshot restore s --volume old')
+    const restore = { snapshot: 's', volume: 'old', sizeBytes: 0, labels: {} }
+    const { notes } = cluster.run('RestoreSnapshot', 'old', restore)
+    cluster.settle()
 
+    expect(notes).toEqual([
+      "the I/O limits of the source's storage class do not apply",
+      expect.stringContaining('keelson volume migrate --class gold'),
+    ])
     expect([placesOf(cluster), placesOf(cluster, 'old')]).toEqual(['a/q', 'a/p'])
     expect(cluster.state.volumes.get('old')!.spec).toMatchObject({ storageClass: '', pool: '' })
   })

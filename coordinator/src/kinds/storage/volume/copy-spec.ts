@@ -19,13 +19,14 @@ export function copiedSpec(
   source: Volume,
   { replicas = 0, storageClass = '' }: Pick<CommandOf<'CloneVolume'>, 'replicas' | 'storageClass'>,
   snapshot: string,
+  protection: VolumeSource['protection'] = protectionOf(state, source),
 ): { readonly spec: Volume['spec']; readonly notes: string[] } {
   const wanted: VolumeSource = {
     spec:
       storageClass === ''
         ? { ...source.spec, replicas: replicas || source.spec.replicas }
         : completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' }),
-    protection: protectionOf(state, source),
+    protection,
     // The CSI driver always names a class.
     isClassChosen: storageClass !== '' && storageClass !== source.spec.storageClass,
   }
@@ -41,10 +42,10 @@ export function specWithoutClass(
   { replicas = 0 }: Pick<CommandOf<'CloneVolume'>, 'replicas'>,
   snapshot: string,
 ): ReturnType<typeof copiedSpec> {
-  // The copy must stay encrypted even if only the class required that.
-  const encryption = protectionOf(state, source).encrypted && { encrypted: true }
-  const classless = { ...source.spec, ...encryption, pool: '', storageClass: '' }
-  const { notes, spec } = copiedSpec(state, { ...source, spec: classless }, { replicas }, snapshot)
+  // The class's encryption must still hold, and the loss of its I/O limits must be reported.
+  const protection = protectionOf(state, source)
+  const classless = { ...source, spec: { ...source.spec, pool: '', storageClass: '' } }
+  const { notes, spec } = copiedSpec(state, classless, { replicas }, snapshot, protection)
 
   const { storageClass } = source.spec
   const note =
