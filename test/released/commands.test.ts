@@ -55,6 +55,14 @@ it('knows every command and flag', async () => {
   }
 })
 
+it('prints help for every group of commands', async () => {
+  const groups = recorded.map(({ names }) => names[0]!.split(' ').slice(0, -1).join(' '))
+
+  for (const group of new Set(groups.filter(Boolean))) {
+    await expect.soft(parseCommand(group.split(' ')), group).resolves.toBeUndefined()
+  }
+})
+
 it('runs every example', async () => {
   for (const line of examples) {
     const outcome = await runExample(cluster, line)

@@ -66,6 +66,10 @@ export async function withCurrentName(
   { partial = false }: { readonly partial?: boolean } = {},
 ): Promise<readonly string[]> {
   const positions = operandPositions(words, {})
+  // Without a verb, this former group printed its help and succeeded.
+  const operands = positions.map((index) => words[index]).join(' ')
+  if (operands === 'placement explain' && !partial) return ['vm', 'explain', '--help']
+
   const found = Object.entries(FORMER_COMMANDS).find(([former]) =>
     former.split(' ').every((word, index) => word === words[positions[index]!]),
   )

@@ -82,6 +82,8 @@ describe('former commands', () => {
     ['vm rescue disable --image debian', 'vm rescue enable disable --image debian'],
     ['vm rescue disable web', 'vm rescue disable web'],
     ['vm rescue --help', 'vm rescue --help'],
+    ['placement explain', 'vm explain --help'],
+    ['placement explain node', 'placement explain node'],
   ])('reads "%s" as "%s"', async (line, expected) => {
     expect(await withCurrentName(line.split(' '), nouns)).toEqual(expected.split(' '))
   })
