@@ -1,6 +1,6 @@
 /** Restoring a backup over its VM, in a whole coordinator. */
 import { contentUidOf, type Operation, type VirtualMachine } from '@keelson/shared/model'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
 import { vm } from './examples.ts'
 
@@ -26,7 +26,7 @@ async function restore(changes?: object): Promise<() => Operation> {
 }
 
 beforeEach(async () => {
-  cluster = await startBackupCluster()
+  cluster = await startBackupCluster(undefined, 1, ['volumeCopy'])
   for (const name of ['shop', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
   }
@@ -93,6 +93,81 @@ it.each(['fails', 'is cancelled'])('returns to the snapshot if the restore %s', 
   expect(operation().message).toMatch(/was not restored.*rolled back to shop\/web-before-restore/)
   expect(contents().filter((uid) => before.includes(uid))).toEqual([])
   expect(web().status.phase).toBe('Running')
+})
+
+describe('a failed restore that cannot be undone', () => {
+  const start = (): Promise<unknown> =>
+    cluster.run('UpdateVirtualMachine', { name: 'web', runPolicy: 'RUN_POLICY_ALWAYS' }, 'shop')
+
+  const REFUSAL = {
+    code: 'FAILED_PRECONDITION',
+    reason: 'partly-restored',
+    message: expect.stringContaining('a failed restore has partly overwritten its disk "root"'),
+    details: [expect.stringMatching(/web-before-restore" has the previous data.*vm rollback/)],
+  }
+
+  beforeEach(async () => {
+    cluster.store.faults.set('Restore', 'Hang')
+    const operation = await restore()
+
+    const { replicas } = cluster.state.volumes.get(VOLUMES[0]!)!.status
+    const peer = replicas.find(({ node }) => node !== web().status.node)!
+    const agent = cluster.agents.find(({ node }) => node === peer.node)!
+    agent.disconnect()
+    await cluster.wait(10)
+    await cluster.call('CancelOperation', { name: web().status.rollback!.restoreOperation })
+    await cluster.wait(620)
+    expect(operation().message).toContain('may be partly overwritten')
+
+    cluster.store.faults.delete('Restore')
+    await cluster.connect([agent])
+    await cluster.wait(15)
+  })
+
+  it('keeps the VM from running until it is rolled back, whatever is done to it', async () => {
+    await expect(start()).rejects.toMatchObject(REFUSAL)
+
+    // The second attempt returns to its own snapshot, which has the partial data.
+    cluster.store.faults.set('Restore', 'Hang')
+    const second = await restore()
+    await cluster.call('CancelOperation', { name: web().status.rollback!.restoreOperation })
+    await cluster.wait(25)
+    expect(second().message).toContain('rolled back to shop/web-before-restore-2')
+    await expect(start()).rejects.toMatchObject(REFUSAL)
+
+    // A manifest sets the run policy without asking for a start.
+    const specPatch = { runPolicy: 'RUN_POLICY_ALWAYS' }
+    await cluster.run(
+      'UpdateVirtualMachine',
+      { name: 'web', updateMask: 'runPolicy', specPatch },
+      'shop',
+    )
+    await cluster.wait(11)
+    expect(web().status.phase).toBe('Stopped')
+    expect(web().status.conditions).toContainEqual(
+      expect.objectContaining({ type: 'Held', reason: 'PartialRestore' }),
+    )
+
+    await restore({ backup: '', snapshot: 'web-before-restore' })
+    expect(web().status.phase).toBe('Running')
+  })
+
+  it('is still refused after a storage migration, and ends with a restore that succeeds', async () => {
+    const [before] = contents()
+    for (const { node } of cluster.agents) {
+      const spec = { node, kind: 'STORAGE_POOL_KIND_FILE', path: '/srv/new' }
+      await cluster.call('CreateStoragePool', { name: 'new', spec })
+    }
+    await cluster.run('MigrateVolume', { volume: VOLUMES[0], pool: 'new', leaveSnapshots: true })
+    await cluster.wait(25)
+    expect(contents()[0]).not.toBe(before)
+    await expect(start()).rejects.toMatchObject(REFUSAL)
+
+    await restore()
+    await start()
+    await cluster.wait(11)
+    expect(web().status.phase).toBe('Running')
+  })
 })
 
 it('is refused before the VM stops', async () => {

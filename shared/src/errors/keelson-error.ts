@@ -43,6 +43,7 @@ export type Reason =
   | 'protected'
   | 'suspended'
   | 'shut-down'
+  | 'partly-restored'
   | 'compacted'
   | 'port-taken'
   | 'locked'

@@ -77,6 +77,8 @@ function unfinished(state: StateView, running: readonly string[]): readonly stri
     // The administrator has moved its disk away, and its status says so.
     const { hold } = vmRunState(state, vm)
     if (hold?.kind === 'DisksElsewhere') return []
+    // Only its owner can choose between the snapshot and another restore.
+    if (hold?.kind === 'PartialRestore') return []
     return `VM ${name} is ${vm.status.phase}, although nobody stopped it (${hold?.message})`
   })
 

@@ -1,5 +1,6 @@
 /** The situations that requests meet: each kind of operation, each hold, and other VM states. */
 import { OPERATION_KINDS, type OperationKind } from '@keelson/shared/model'
+import { withPartialRestore } from '../../../coordinator/src/kinds/common/partial-restore.ts'
 import { type VmHoldKind, vmRunState } from '../../../coordinator/src/kinds/index.ts'
 import { asRestored } from '../../../coordinator/src/server/offline-store.ts'
 import type { VmRecord } from '../../../coordinator/src/state/index.ts'
@@ -33,6 +34,23 @@ const HOLDS: Readonly<Record<VmHoldKind, Enter>> = {
     const fields = { virtualMachine: vm, name: 'twin', start: true, nodes: [anyNode(run)] }
     if (await run.send(['CloneVirtualMachine', fields])) return undefined
     return { tenant, vm: `${tenant}/twin`, volume: `${tenant}/twin-root` }
+  },
+
+  /** Writes the mark into the store, because a real restore takes ten minutes to give up. */
+  async PartialRestore(run, subject) {
+    const { cluster } = run
+    await stopWith(run, subject, suspension(subject))
+
+    const records = new Map(await cluster.records())
+    const key = `volume/${vmOf(run, subject)!.status.disks[0]!.volume}`
+    const stored = JSON.parse(records.get(key)!)
+    const marked = withPartialRestore(stored.r, 'before-restore', cluster.clock.now())
+    await cluster.restart(records.set(key, JSON.stringify({ ...stored, r: marked })))
+    run.follow()
+    await cluster.connect()
+
+    await run.send(['ResumeTenant', { name: subject.tenant }])
+    return subject
   },
 
   async DiskOperation(run, subject) {

@@ -14,6 +14,7 @@ import {
 } from '../../state/index.ts'
 import { assignmentRecordId } from './assignment.ts'
 import { isShutDown } from './lookup.ts'
+import { findPartialRestore } from './partial-restore.ts'
 
 /** Tenants read these texts, so they name no node. */
 interface HoldCause {
@@ -26,7 +27,7 @@ interface HoldRule {
   find(state: StateView, vm: VmRecord): HoldCause | undefined
   /** The VM is removed from its node. The owners of the other holds keep it stopped themselves. */
   readonly withholds?: true
-  /** The error reason for a start. Only an administrator ends such a hold, so none is queued. */
+  /** The error reason for a start. Such a hold never ends by itself, so none is queued. */
   readonly startRefusal?: Reason
 }
 
@@ -38,6 +39,7 @@ const RULES = {
   Rescue: { find: byRescue },
   Rollback: { find: (_, { status }) => status.rollback && passing('it is being rolled back') },
   Clone: { find: (_, { relocation }) => relocation && passing('it is still being cloned') },
+  PartialRestore: { find: byPartialRestore, withholds: true, startRefusal: 'partly-restored' },
   DiskOperation: { find: byDiskOperation, withholds: true },
   DisksElsewhere: { find: byUnreachableDisk, withholds: true },
   Recovery: { find: byRecovery },
@@ -93,7 +95,7 @@ export function mayUseDisks(state: StateView, vm: VmRecord): boolean {
   return vm.status.node !== '' && !isAtRest(state, vm)
 }
 
-/** Raises FAILED_PRECONDITION if a start would do nothing until an administrator acts. */
+/** Raises FAILED_PRECONDITION if a start would do nothing until someone ends the hold. */
 export function requireStartable(state: StateView, vm: VmRecord, problem = 'cannot start'): void {
   const hold = findVmHold(state, { ...vm, spec: { ...vm.spec, runPolicy: 'Always' } })
   const reason = hold && ruleOf(hold.kind).startRefusal
@@ -182,6 +184,23 @@ function byReinstall(_: StateView, { bootChange }: VmRecord): HoldCause | undefi
 function byRescue(_: StateView, { bootChange }: VmRecord): HoldCause | undefined {
   if (!bootChange?.halted || bootChange.goal.type === 'Reinstall') return undefined
   return passing(`it is ${bootChange.goal.type === 'Rescue' ? 'entering' : 'leaving'} rescue mode`)
+}
+
+/** This never stops a guest, which may have been given such a volume in order to salvage files. */
+function byPartialRestore(state: StateView, { meta, status }: VmRecord): HoldCause | undefined {
+  if (status.engine && status.node !== '') return undefined
+
+  for (const disk of status.disks) {
+    const volume = state.volumes.get(disk.volume)
+    const mark = volume && findPartialRestore(volume)
+    if (!mark) continue
+
+    return {
+      message: `a failed restore has partly overwritten its disk "${disk.name}"`,
+      remedy: `${mark.message}: run keelson vm rollback ${meta.name} SNAPSHOT, or keelson backup restore BACKUP --in-place, or remove the disk`,
+    }
+  }
+  return undefined
 }
 
 /** Offline work that began during another hold outlasts it. This never stops a running guest. */

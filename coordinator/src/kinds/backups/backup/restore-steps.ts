@@ -1,7 +1,7 @@
 /**
  * The steps of a restore: attach each new volume, write it, detach it, and release all together.
  * If the operation ends in any other way, the new objects are deleted: they hold partial data.
- * Existing volumes are only released, and the rollback of their VM returns them to a snapshot.
+ * Existing volumes stay marked as partly restored until a rollback returns them to a snapshot.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -17,6 +17,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { withoutPartialRestore, withPartialRestore } from '../../common/partial-restore.ts'
 import { readsAsZeros } from '../../common/zeroing.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { putVolume, volumeClaim, withStatus } from '../../storage/replica/volume-record.ts'
@@ -186,6 +187,7 @@ function startWrite(
     }),
   )
   if (refusal) return refusal
+  if (overwrites) markOverwritten(draft, name, overwrites)
   const repository = repositoryOf(state, backup)
   const job = { id, node, target: backup.spec.target }
   startJob(draft, job, {
@@ -199,6 +201,12 @@ function startWrite(
     erasesFirst: overwrites ? true : undefined,
   })
   return undefined
+}
+
+/** Runs in the transaction that starts the write, so that no failure can leave it unmarked. */
+function markOverwritten(draft: Draft, volume: string, vm: string): void {
+  const snapshot = draft.get('virtualMachine', vm)?.status.rollback?.snapshot ?? ''
+  putVolume(draft, withPartialRestore(draft.get('volume', volume)!, snapshot, draft.stamp.now))
 }
 
 function refusalOf(draft: Draft, decide: (state: StateView) => Decision): string | undefined {
@@ -239,10 +247,11 @@ function finishWhenWritten(draft: Draft, restore: RestoreRecord): StepResult<Res
   return [restore, `restored backup "${restore.backup}"${stopped}`]
 }
 
-function release(draft: Draft, restore: RestoreRecord): void {
+function release(draft: Draft, restore: RestoreRecord, { hasFailed = false } = {}): void {
   for (const volume of restore.volumes.flatMap((one) => volumeOf(draft, one) ?? [])) {
     const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
-    putVolume(draft, withStatus(volume, { conditions }))
+    const released = withStatus(volume, { conditions })
+    putVolume(draft, hasFailed ? released : withoutPartialRestore(released))
   }
   releaseStart(draft, restore)
   endJobs(draft, restore.operation)
@@ -259,7 +268,7 @@ function undo(draft: Draft, restore: RestoreRecord): void {
     for (const one of restore.volumes.filter((restored) => volumeOf(draft, restored))) {
       releaseVolume(draft, one.name, one.node, 'DiskRemoved')
     }
-    return release(draft, restore)
+    return release(draft, restore, { hasFailed: true })
   }
 
   const { vm } = restore

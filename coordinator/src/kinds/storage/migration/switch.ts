@@ -6,6 +6,7 @@ import {
   type VolumeMigration,
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
+import { findPartialRestore } from '../../common/partial-restore.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import {
@@ -46,6 +47,7 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
   touchNodes(draft, target)
   const where = describeReplicaLocations(dataReplicas(target))
   draft.event('Normal', 'VolumeSwitched', volumeSubject(volume), `its data is now on ${where}`)
+  const partialRestore = findPartialRestore(volume)
   const switched = withStatus(
     {
       meta: { ...meta, generation: meta.generation + 1 },
@@ -55,6 +57,7 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
     {
       contentUid: contentUidOf(target),
       replicas: target.status.replicas.map(({ expectedBytes: _, ...replica }) => replica),
+      conditions: [...target.status.conditions, ...(partialRestore ? [partialRestore] : [])],
       filesystem: status.filesystem,
       resyncPriority: status.resyncPriority,
       temporaryFor: undefined,

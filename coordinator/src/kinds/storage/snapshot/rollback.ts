@@ -33,6 +33,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { derivedUid } from '../../common/compose.ts'
 import { renewGenerationIds } from '../../common/generation-id.ts'
 import { findSnapshot, findVolume, isOnline, requireFound } from '../../common/lookup.ts'
+import { withMarkAfterRollback } from '../../common/partial-restore.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
 import { isAtRest } from '../../common/vm-holds.ts'
@@ -284,7 +285,8 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
   ]
   const reset = { initialized: undefined, verification: undefined, discardingNode: undefined }
   touchNodes(draft, volume)
-  return withStatus(volume, { ...reset, contentUid, replicas })
+  const recreated = withStatus(volume, { ...reset, contentUid, replicas })
+  return withMarkAfterRollback(recreated, draft.get('snapshot', snapshot))
 }
 
 /** The replica as it was before it was made. */

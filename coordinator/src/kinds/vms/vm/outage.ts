@@ -10,6 +10,7 @@ const IS_PLANNED: Readonly<Record<VmHoldKind, boolean>> = {
   Rescue: true,
   Rollback: true,
   Clone: true,
+  PartialRestore: false,
   DiskOperation: true,
   DisksElsewhere: false,
   Recovery: false,
