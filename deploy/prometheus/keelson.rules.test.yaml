@@ -126,7 +126,7 @@ tests:
           - exp_labels: { severity: warning, node: n1, part: bmc }
             exp_annotations:
               summary: Node n1 has a failing bmc.
-              command: keelson node hardware n1 --section health
+              command: keelson node hardware show n1 --section health
       - eval_time: 70m
         alertname: KeelsonDiskWornOut
         exp_alerts:
@@ -140,7 +140,7 @@ tests:
           - exp_labels: { severity: warning, node: n1, link: eth0 }
             exp_annotations:
               summary: Link eth0 of node n1 changed carrier state 60 times within an hour.
-              command: keelson node hardware n1 --section nics
+              command: keelson node hardware show n1 --section nics
 
   - name: data and its room
     interval: 1m

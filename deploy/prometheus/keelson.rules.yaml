@@ -61,7 +61,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The last backup of the cluster state is older than a week.
-          command: keelson cluster backup keelson.backup
+          command: keelson cluster backup create keelson.backup
       # Hosts.
       - alert: KeelsonNodeOffline
         expr: >-
@@ -111,7 +111,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The clock of node {{ $labels.node }} is not synchronized.
-          command: keelson node hardware {{ $labels.node }} --readings
+          command: keelson node hardware show {{ $labels.node }} --metrics
       - alert: KeelsonDiskFails
         expr: sum by (node) (keelson_node_parts{part="disk",verdict=~"FAILING|FAILED"}) > 0
         for: 5m
@@ -133,14 +133,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.node }} has a failing {{ $labels.part }}.
-          command: keelson node hardware {{ $labels.node }} --section health
+          command: keelson node hardware show {{ $labels.node }} --section health
       - alert: KeelsonLinkUnsteady
         expr: max by (node, link) (increase(keelson_node_link_carrier_changes[1h])) > 6
         labels: { severity: warning }
         annotations:
           summary: >-
             Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value | humanize }} times within an hour.
-          command: keelson node hardware {{ $labels.node }} --section nics
+          command: keelson node hardware show {{ $labels.node }} --section nics
       # Data.
       - alert: KeelsonVolumesFailed
         expr: max(keelson_findings{reason="VolumeFailed",urgency="now"}) > 0

@@ -301,9 +301,9 @@ describe('without a mouse', () => {
     await page.keyboard.press('g')
     await page.keyboard.press('c')
     await expect.poll(() => page.url()).toContain('/capacity')
-    await page.locator('[data-command^="keelson placement capacity"]').waitFor()
+    await page.locator('[data-command^="keelson placement capacity show"]').waitFor()
     await page.keyboard.press('y')
-    await reads('keelson placement capacity')
+    await reads('keelson placement capacity show')
   })
 })
 

@@ -225,7 +225,7 @@ it('names what has not followed, and takes back a node that was left behind', as
     details: expect.arrayContaining([
       'node n1: offline',
       `token ${userToken!.id} of ada: does not trust the new CA`,
-      'no backup has the new CA; run: keelson cluster backup FILE',
+      'no backup has the new CA; run: keelson cluster backup create FILE',
     ]),
   })
 

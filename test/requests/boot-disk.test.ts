@@ -329,6 +329,6 @@ it('an update warns that new SSH keys do not reach the guest', async () => {
   }
 
   expect(await cluster.call('UpdateVirtualMachine', request, 'shop')).toMatchObject({
-    warning: expect.stringContaining('keelson vm rescue'),
+    warning: expect.stringContaining('keelson vm rescue enable'),
   })
 })

@@ -80,7 +80,9 @@ it('pauses for a later protection, refuses changes, and can be cancelled', async
   const before = owned()
   const { operation } = await cascade()
   await protect(true)
-  expect((await after(8, operation)).waiting?.remedy).toBe('keelson volume unprotect acme/own')
+  expect((await after(8, operation)).waiting?.remedy).toBe(
+    'keelson volume protection disable acme/own',
+  )
   expect(await cascade()).toMatchObject({ operation })
   await expect(cascade({ deleteBackups: true })).rejects.toThrow('with other options')
   for (const attempt of [

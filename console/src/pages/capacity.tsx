@@ -21,7 +21,7 @@ export function Capacity() {
         <h1>Capacity</h1>
         <span class="sub">How many more VMs fit before a resource runs out</span>
         <span class="acts">
-          <CopyCommand command="keelson placement capacity --vm 4cpu,16GiB,40GiB,r2" />
+          <CopyCommand command="keelson placement capacity show --vm 4cpu,16GiB,40GiB,r2" />
         </span>
       </header>
       <div class="grid capacity-a">

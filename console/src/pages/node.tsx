@@ -188,7 +188,7 @@ function Deviations({ of: { meta, spec, status } }: { readonly of: Node }) {
           <State tone="warn">Deviates from profile {spec.profile}</State>
           <span>{deviates.message}</span>
           <CopyCommand
-            command={`keelson node hardware ${meta.name} --diff @profile`}
+            command={`keelson node hardware show ${meta.name} --diff @profile`}
             look="small"
           />
         </div>

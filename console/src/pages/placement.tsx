@@ -55,7 +55,7 @@ export function Placement({ path: [, kind = '', name = ''], query }: HashRoute) 
   const racks = useRacks().value?.domains ?? []
   const rackOf = new Map(racks.flatMap((rack) => rack.nodes.map((one) => [one.name, rack.domain])))
   const demand = `${wanted.cpus}cpu,${wanted.memoryGib}GiB,${wanted.diskGib}GiB,r${wanted.copies}`
-  const command = `keelson placement explain ${name === '' ? `vm ${demand}` : `${kind} ${name}`}`
+  const command = name === '' ? `keelson vm explain ${demand}` : `keelson ${kind} explain ${name}`
   return (
     <div class="page">
       <header class="title">

@@ -59,7 +59,7 @@ export function WhatIf() {
         )}
         {node && <span class="sub">{node} fails</span>}
         <span class="acts">
-          <CopyCommand command={`keelson placement what-if ${command}`} />
+          <CopyCommand command={`keelson placement simulate ${command}`} />
         </span>
       </div>
       {(node || rack !== '') && <Played node={node} rack={rack} />}

@@ -34,7 +34,7 @@ export function decideSetDeletionProtection(
   if (kind === 'virtualMachine' && meta.kubernetes && enabled)
     refusePrecondition(
       `VM "${name}" is managed by Kubernetes, where Keelson cannot prevent its deletion`,
-      'protect its volumes instead: keelson volume protect',
+      'protect its volumes instead: keelson volume protection enable',
     )
   draft.put(kind, name, {
     ...record,

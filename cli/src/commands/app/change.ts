@@ -31,7 +31,7 @@ export const create: Verb = defineVerb({
     const request = { ...reference, spec, expectedGeneration: 0n, dryRun: flags.dryRun }
 
     await applyApp(session, request, flags.wait)
-    if (!flags.dryRun) session.progress.note(`to connect: keelson app credentials ${args.app}`)
+    if (!flags.dryRun) session.progress.note(`to connect: keelson app credentials show ${args.app}`)
   },
 })
 

@@ -59,7 +59,7 @@ const list = defineVerb({
     })
     for (const { address } of cluster.missingCoordinators)
       session.progress.note(
-        `if it is permanently gone: keelson cluster coordinator remove ${address}, or with your own etcd: keelson cluster coordinator forget ${address}`,
+        `if it is permanently gone: keelson cluster coordinator remove ${address}, or with your own etcd: keelson cluster coordinator delete ${address}`,
       )
 
     for (const { endpoint, problem } of cluster.storeMembers) {

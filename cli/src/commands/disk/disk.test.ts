@@ -67,7 +67,7 @@ describe('disk list and show', () => {
   })
 
   it('say that the pool is still closed, and what opens it', async () => {
-    const poolClosed = 'closed to new volumes; to open it: keelson pool restore n1/fast'
+    const poolClosed = 'closed to new volumes; to open it: keelson pool resume n1/fast'
     const disks = [diskOf('sda', { pool: 'fast', poolClosed })]
     cluster.services = { disks: { listDisks: async () => ({ disks, nextPageToken: '' }) } }
     expect((await cluster.run('disk list')).stdout).toContain(' fast,closed ')

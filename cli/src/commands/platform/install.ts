@@ -6,7 +6,7 @@ import { setUpPlatform } from './set-up.ts'
 
 const NEXT_STEPS = `Kubernetes is ready. Next:
   keelson tenant create shop
-  keelson tenant kubeconfig shop >shop.conf
+  keelson tenant kubeconfig create shop >shop.conf
 `
 
 /** `platform install`. */

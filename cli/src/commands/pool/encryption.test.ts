@@ -41,8 +41,8 @@ it('prints the recovery key of a new pool', async () => {
 })
 
 it.each([
-  [`${CREATE} --encrypted --no-wait`, 0, 'keelson pool recovery-key n1/local'],
-  [`${CREATE} --encrypted -o name`, 0, 'keelson pool recovery-key n1/local'],
+  [`${CREATE} --encrypted --no-wait`, 0, 'keelson pool recovery-key show n1/local'],
+  [`${CREATE} --encrypted -o name`, 0, 'keelson pool recovery-key show n1/local'],
   ['pool recovery-key local -o name', 2, 'would not show the key'],
   [`${CREATE} --tang http://tang=abc`, 2, '--tang requires --encrypted'],
   [`${CREATE} --encrypted --tang http://tang`, 2, 'URL=THUMBPRINT'],

@@ -77,7 +77,7 @@ export async function printCreated(
   const { meta, spec, status } = pool
   const row = rowView(poolKind, pool, json)
   if (!spec?.encryption || status?.recoveryKeyShownAt) return session.print(row)
-  const later = `to get the recovery key: keelson pool recovery-key ${poolKind.id(pool)}`
+  const later = `to get the recovery key: keelson pool recovery-key show ${poolKind.id(pool)}`
   if (status?.phase !== StoragePoolPhase.STORAGE_POOL_PHASE_READY || !showsKey(session)) {
     session.progress.warn(later)
     return session.print(row)

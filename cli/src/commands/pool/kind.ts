@@ -117,7 +117,7 @@ function lockOf({ status }: StoragePool): string {
 function keyReminder(pool: StoragePool): string {
   const isUnsaved = pool.spec?.encryption && !pool.status?.recoveryKeyShownAt
   if (!isUnsaved || poolPhase(pool) !== 'Ready') return ''
-  return `save its recovery key: keelson pool recovery-key ${poolKind.id(pool)}`
+  return `save its recovery key: keelson pool recovery-key show ${poolKind.id(pool)}`
 }
 
 /** Why nothing new is placed in a pool, and the command that opens it; empty for an open one. */

@@ -225,7 +225,7 @@ describe('pool delete', () => {
 })
 
 describe('a pool that stayed closed', () => {
-  const closed = 'closed to new volumes; to open it: keelson pool restore n1/local'
+  const closed = 'closed to new volumes; to open it: keelson pool resume n1/local'
   const pool = samplePool()
   const storagePool = {
     ...pool,

@@ -105,7 +105,7 @@ export const rescue: Verb = defineVerb({
       return session.print(outcomeView(`vm/${name}`, outcome, toJSON(response)))
     }
     await printWhenDone(session, name, response, toJSON)
-    session.progress.note(`To boot from its own disks again: keelson vm unrescue ${name}`)
+    session.progress.note(`To boot from its own disks again: keelson vm rescue disable ${name}`)
   },
 })
 

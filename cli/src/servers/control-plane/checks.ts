@@ -121,10 +121,7 @@ export function membershipProblems(
         `is an etcd member at ${address}, and must take part when another server joins`,
       )
     if (isGrowing && server!.state.authorities.length > 1)
-      return failedCheck(
-        name,
-        'finish the CA rotation first: keelson cluster coordinator rotate-etcd-ca',
-      )
+      return failedCheck(name, 'finish the CA rotation first: keelson cluster etcd-ca rotate')
     return []
   })
 }

@@ -33,11 +33,11 @@ export function Usage({ of: tenant }: { readonly of: string }) {
     <Section
       title="Daily usage"
       note={`the last ${SHOWN_DAYS}`}
-      aside={<CopyCommand command={`keelson tenant usage ${tenant}`} look="icon" />}
+      aside={<CopyCommand command={`keelson usage show ${tenant}`} look="icon" />}
     >
       {usage.nextPageToken !== '' && (
         <p class="dim">
-          Too many tenants to total here. Run keelson tenant usage for the full report.
+          Too many tenants to total here. Run keelson usage show for the full report.
         </p>
       )}
       {usage.nextPageToken === '' &&

@@ -150,7 +150,8 @@ function poolOf({ pipeline: { state } }: Term, node: string, asked: string): str
   if (pool !== undefined && pools.length === 1) return pool.slice(node.length + 1)
   const problem = pool === undefined ? 'is not part of a pool' : `is part of ${pools.join(' and ')}`
   throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${problem}`, {
-    details: pool === undefined ? [] : ['move their volumes individually: keelson volume move'],
+    details:
+      pool === undefined ? [] : ['move their volumes individually: keelson volume replica migrate'],
   })
 }
 

@@ -75,7 +75,7 @@ export const priority: FieldRule = (field) => {
     deny(
       field,
       `cannot set a priority above ${limit}`,
-      'an administrator can raise the limit with "keelson tenant quota --max-priority"',
+      'an administrator can raise the limit with "keelson tenant update --max-priority"',
     )
 }
 

@@ -221,7 +221,8 @@ function byUnreachableDisk(state: StateView, vm: VmRecord): HoldCause | undefine
 
   return {
     message: `its volume "${volume.meta.name}" is on another node`,
-    remedy: "an administrator can move the volume to the VM's node with keelson volume move",
+    remedy:
+      "an administrator can move the volume to the VM's node with keelson volume replica migrate",
   }
 }
 

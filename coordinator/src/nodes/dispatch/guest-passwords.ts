@@ -41,7 +41,7 @@ export function createGuestPasswordRequests(clock: Clock): GuestPasswordRequests
       if (answer.refusal !== '')
         refusePrecondition(
           answer.refusal,
-          'without a working guest agent, change the password from a rescue system: keelson vm rescue',
+          'without a working guest agent, change the password from a rescue system: keelson vm rescue enable',
         )
     },
     answered: (session, answer) => open.get(session)?.answered(answer.id, answer),

@@ -116,7 +116,7 @@ Flags of restore and list-backups, for scheduled backups in a backup target:
 
 Stop all coordinators before restore, migrate or recover.
 restore replaces the store with a backup from
-"keelson cluster backup" and keeps the previous store in the data directory. migrate moves the
+"keelson cluster backup create" and keeps the previous store in the data directory. migrate moves the
 cluster state from the embedded store in --data to the etcd in --store; --back reverses this.
 recover treats the contents of etcd as a restored backup; run it after etcd --force-new-cluster.
 renew-etcd-cert renews the etcd certificate that "keelson cluster init" put in DIR, if it is due.

@@ -70,7 +70,7 @@ export function clusterFindings(
       urgency: 'Now',
       one: 'The etcd members are separate clusters, so the state is not replicated',
       many: '',
-      command: 'keelson cluster backup keelson.backup',
+      command: 'keelson cluster backup create keelson.backup',
       cases: separateClusters ? [{ subject: 'store/etcd', message: separateClusters }] : [],
     },
     {
@@ -124,7 +124,7 @@ export function clusterFindings(
       urgency: 'Soon',
       one: `No backup for ${backupDays} days`,
       many: '',
-      command: 'keelson cluster backup keelson.backup',
+      command: 'keelson cluster backup create keelson.backup',
       effect: () => 'without a backup, losing the store loses the cluster state',
       cases: backupDays > BACKUP_DAYS ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
     },

@@ -40,7 +40,7 @@ export function overdueMaintenance(state: StateView, now: number): FindingGroup 
     urgency: 'Soon',
     one: '{} is still in maintenance mode',
     many: '{} nodes are still in maintenance mode',
-    command: 'keelson node restore {}',
+    command: 'keelson node resume {}',
     commandOfMany: 'keelson node list',
     effect: () => 'VMs cannot fail over to a cordoned node, and rebuilds are no longer held back',
     cases: inMaintenance(state.nodes)

@@ -34,7 +34,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       urgency: 'Now',
       one: '{} has failing hardware',
       many: '{} nodes have failing hardware',
-      command: 'keelson node hardware {}',
+      command: 'keelson node hardware show {}',
       commandOfMany: 'keelson node list',
     },
     {
@@ -42,7 +42,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       urgency: 'Soon',
       one: '{} deviates from its hardware profile',
       many: '{} nodes deviate from their hardware profiles',
-      command: 'keelson node hardware {} --diff @profile',
+      command: 'keelson node hardware show {} --diff @profile',
       commandOfMany: 'keelson node list',
     },
     {
@@ -61,7 +61,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       one: '{} has a hardware warning',
       many: '{} nodes have hardware warnings',
       commandOfMany: 'keelson node list',
-      command: 'keelson node hardware {} --section health',
+      command: 'keelson node hardware show {} --section health',
     },
     {
       reason: 'LinkDown',
@@ -69,7 +69,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       one: '{} has lost a link',
       many: '{} nodes have lost links',
       commandOfMany: 'keelson node list',
-      command: 'keelson node hardware {} --section nics',
+      command: 'keelson node hardware show {} --section nics',
     },
     {
       reason: 'LinkUnsteady',
@@ -77,7 +77,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       one: '{} has a flapping link',
       many: '{} nodes have flapping links',
       commandOfMany: 'keelson node list',
-      command: 'keelson node hardware {} --section health',
+      command: 'keelson node hardware show {} --section health',
     },
     {
       reason: 'OneSwitch',
@@ -85,7 +85,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       one: '{} has no switch redundancy',
       many: '{} nodes have no switch redundancy',
       commandOfMany: 'keelson node list',
-      command: 'keelson node hardware {} --section nics',
+      command: 'keelson node hardware show {} --section nics',
     },
   ])
   const withoutAddress: FindingGroup = {

@@ -102,7 +102,7 @@ export function poolFindings(state: StateView): readonly FindingGroup[] {
       urgency: 'Soon',
       one: 'The recovery key of pool {} has not been saved',
       many: 'The recovery keys of {} pools have not been saved',
-      command: 'keelson pool recovery-key {}',
+      command: 'keelson pool recovery-key show {}',
       commandOfMany: 'keelson pool list',
     },
   ])

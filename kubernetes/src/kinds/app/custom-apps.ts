@@ -58,7 +58,8 @@ export const MANAGED_APPS: KubeObject & { readonly spec: object } = {
                   file: {
                     type: 'string',
                     maxLength: 500_000,
-                    description: 'Definition file, in the format that "keelson app lint" accepts.',
+                    description:
+                      'Definition file, in the format that "keelson app verify" accepts.',
                   },
                 },
               },

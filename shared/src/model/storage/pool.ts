@@ -21,7 +21,7 @@ export function whyPoolClosed({ meta, spec, status }: StoragePool): string | und
       : sound?.status === 'False'
         ? `: ${sound.message}`
         : ''
-  return `closed to new volumes${since}; to open it: keelson pool restore ${spec.node}/${meta.name}`
+  return `closed to new volumes${since}; to open it: keelson pool resume ${spec.node}/${meta.name}`
 }
 
 /**

@@ -70,7 +70,7 @@ export const retire = defineVerb({
         to.fields([
           ['Nodes to enroll again', pendingNodes.map(({ name }) => name).join(', '), 'warning'],
           ['Join tokens to replace', response.joinTokenIds.join(', ')],
-          ['Next step', dryRun ? '' : 'keelson cluster backup FILE'],
+          ['Next step', dryRun ? '' : 'keelson cluster backup create FILE'],
         ])
         return to.text()
       },

@@ -66,9 +66,9 @@ export function statusView(status: CaStatus): View {
       if (next)
         to.section('Next steps', (inner) =>
           inner.fields([
-            ['Update other CLI contexts', 'keelson cluster ca trust'],
-            ['Update other clients', 'keelson cluster ca bundle'],
-            ['Back up the new CA', needsBackup ? 'keelson cluster backup FILE' : ''],
+            ['Update other CLI contexts', 'keelson context update'],
+            ['Update other clients', 'keelson cluster ca export'],
+            ['Back up the new CA', needsBackup ? 'keelson cluster backup create FILE' : ''],
             ['Retire the old CA', 'keelson cluster ca retire'],
           ]),
         )

@@ -50,7 +50,7 @@ export async function trustBundle(
   if (!source)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      'the CA comes from --ca or KEELSON_CA; replace that file with the output of keelson cluster ca bundle',
+      'the CA comes from --ca or KEELSON_CA; replace that file with the output of keelson cluster ca export',
     )
   const client = await session.client()
   const { bundlePem } = await client.call(ClusterServiceService.getCaBundle, {})

@@ -116,6 +116,6 @@ export async function forget(
       return true
     })
   session.progress.note(
-    `${name} still has the cluster's keys. If others can get at its disk, run "keelson cluster coordinator rotate-etcd-ca" and "keelson cluster ca rotate".`,
+    `${name} still has the cluster's keys. If others can get at its disk, run "keelson cluster etcd-ca rotate" and "keelson cluster ca rotate".`,
   )
 }

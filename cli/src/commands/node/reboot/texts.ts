@@ -17,8 +17,8 @@ export const STAGE_TEXTS: Readonly<Record<RebootStage, string>> = {
 
 /** Recovery advice for a node that was left in a stage. */
 const REMEDIES: Readonly<Partial<Record<RebootStage, (name: string) => string>>> = {
-  emptying: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
-  cordoned: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
+  emptying: (name) => `not rebooted, but cordoned; to undo: keelson node resume ${name}`,
+  cordoned: (name) => `not rebooted, but cordoned; to undo: keelson node resume ${name}`,
   leaving: () => 'the node is cordoned; check what blocks its shutdown',
   away: () => 'the node is cordoned; if it does not come back, check its console',
   returning: () => 'the node is cordoned; check its volumes',

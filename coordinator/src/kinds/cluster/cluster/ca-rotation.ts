@@ -81,9 +81,11 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
       command.pendingClients.map(
         ({ reason, tokenId, user }) => `token ${tokenId} of ${user}: ${reason}`,
       ),
-      'give these clients the new CA (keelson cluster ca trust or bundle), or pass --ignore-clients',
+      'give these clients the new CA (keelson context update, or keelson cluster ca export), or pass --ignore-clients',
     ),
-    ...(needsCaBackup(state) ? ['no backup has the new CA; run: keelson cluster backup FILE'] : []),
+    ...(needsCaBackup(state)
+      ? ['no backup has the new CA; run: keelson cluster backup create FILE']
+      : []),
   ]
   if (details.length > 0)
     throw new KeelsonError('FAILED_PRECONDITION', 'the old CA cannot be retired yet', { details })
@@ -132,7 +134,7 @@ export function describeRotationWait(state: StateView): string {
     return `waiting for node ${node.name} (${node.reason})${others}${node.online ? '' : remedy}`
   }
   return needsCaBackup(state)
-    ? 'waiting for a backup of the new CA: keelson cluster backup FILE'
+    ? 'waiting for a backup of the new CA: keelson cluster backup create FILE'
     : 'waiting for you to update the clients and run keelson cluster ca retire'
 }
 

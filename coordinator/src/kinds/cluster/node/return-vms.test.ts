@@ -15,5 +15,5 @@ it('leaves a VM with the local disk that has followed it during maintenance', as
 
   expect(state.virtualMachines.get('web')!.status.node).toBe('b')
   const event = [...state.table('event').values()].find(({ reason }) => reason === 'VmNotReturned')
-  expect(event?.message).toContain('keelson vm move web --to a --with-local-disks')
+  expect(event?.message).toContain('keelson vm migrate web --to a --with-local-disks')
 })

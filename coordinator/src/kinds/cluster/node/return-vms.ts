@@ -77,7 +77,7 @@ function requireDisksStayLocal(
 
     const flag = nodes.length === 1 ? ' --with-local-disks' : ''
     refusePrecondition(
-      `volume "${volume}" has a replica on ${status.node} but none on ${toNode}; to move the VM: keelson vm move ${meta.name} --to ${toNode}${flag}`,
+      `volume "${volume}" has a replica on ${status.node} but none on ${toNode}; to move the VM: keelson vm migrate ${meta.name} --to ${toNode}${flag}`,
     )
   }
 }

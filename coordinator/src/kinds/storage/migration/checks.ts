@@ -95,6 +95,6 @@ export function requireEqualSizes(
   refuseVolume(
     volume,
     `cannot be migrated from or to LVM or ZFS: its size is not a multiple of ${formatSize(EXTENT_BYTES)}`,
-    `fix: keelson volume resize ${meta.name} --size ${alignedBytes / 2 ** 20}MiB`,
+    `fix: keelson volume update ${meta.name} --size ${alignedBytes / 2 ** 20}MiB`,
   )
 }

@@ -58,7 +58,7 @@ export function withSnapshotsFollowing(draft: Draft, migrated: Volume): Volume {
     return draft.get('volume', name)!
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
-    const message = `${error.message}; to try again: keelson volume move ${name} --from ${fromNode}`
+    const message = `${error.message}; to try again: keelson volume replica migrate ${name} --node ${fromNode}`
     draft.event('Warning', 'SnapshotsLeftBehind', volumeSubject(migrated), message)
     return migrated
   }

@@ -193,7 +193,7 @@ function requireChangeable(
 
 function refuseInRescue({ meta: { name }, status }: VirtualMachine): void {
   if (status.rescue)
-    refuseVm(name, 'is in rescue mode', `leave it first: keelson vm unrescue ${name}`)
+    refuseVm(name, 'is in rescue mode', `leave it first: keelson vm rescue disable ${name}`)
 }
 
 function findImage(state: StateView, name: string): Image {

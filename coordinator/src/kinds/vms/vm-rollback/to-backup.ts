@@ -63,7 +63,7 @@ export function decideRollbackToBackup(
   requireNoConflict(state, subject, 'rollback', 'cannot be restored')
   refuseKubernetesOwned('VM', vm.meta, stamp, 'edit')
   if (vm.status.rescue) {
-    refuseVm(name, 'is in rescue mode', `leave it first: keelson vm unrescue ${name}`)
+    refuseVm(name, 'is in rescue mode', `leave it first: keelson vm rescue disable ${name}`)
   }
   requireStopped(vm, restart)
 

@@ -94,7 +94,7 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
   if (followsItsDisks(state, vm)) {
     const fixes = localVolumesOf(state, vm).map(
       ({ meta }) =>
-        `fix: keelson volume move ${meta.name} --from ${node}${toNode && ` --to ${toNode}`}`,
+        `fix: keelson volume replica migrate ${meta.name} --node ${node}${toNode && ` --to ${toNode}`}`,
     )
     refuseVm(name, 'is held, and moves only with its unreplicated disks', ...fixes)
   }
@@ -119,7 +119,7 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
     refuseVm(
       name,
       `is running and cannot be migrated live: ${obstacle.message}`,
-      `to take its disks along: keelson vm move ${name} --with-local-disks`,
+      `to take its disks along: keelson vm migrate ${name} --with-local-disks`,
     )
   if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
   const unfit = isRun && !obstacle ? incompatibleMigrationTargets(state, vm) : NONE
@@ -209,7 +209,7 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
       refuseVm(
         asked.name,
         `has snapshots that cannot move with its disks (${notes.join('; ')})`,
-        `fix: keelson vm move ${asked.name} --with-local-disks --leave-snapshots`,
+        `fix: keelson vm migrate ${asked.name} --with-local-disks --leave-snapshots`,
       )
     const reservedSpace = moves.flatMap((move) => move.reservedSpace)
     const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond, reservedSpace } }
@@ -261,7 +261,7 @@ function refuseLive(name: string, why: string): never {
   return refuseVm(
     name,
     `is running and cannot be migrated live${why}`,
-    `to restart it on the target node: keelson vm move ${name} --allow-restart`,
+    `to restart it on the target node: keelson vm migrate ${name} --allow-restart`,
   )
 }
 

@@ -40,7 +40,7 @@ function cloudInitWarnings(before: VmRecord, after: VmRecord): string[] {
 
   if (!sameData(old.sshKeys.toSorted(), next.sshKeys.toSorted())) {
     warnings.push(
-      `the guest keeps its old SSH keys, because cloud-init installs them only on first boot; edit ~/.ssh/authorized_keys in the guest, or if you cannot log in: keelson vm rescue ${name} --image IMAGE`,
+      `the guest keeps its old SSH keys, because cloud-init installs them only on first boot; edit ~/.ssh/authorized_keys in the guest, or if you cannot log in: keelson vm rescue enable ${name} --image IMAGE`,
     )
   }
   if (old.userData !== next.userData) {

@@ -201,7 +201,7 @@ function refuseMaking(state: StateView, vm: VirtualMachine, disk: VirtualMachine
       {
         details: [
           `it differs from volume "${name}" in ${changed.join(', ')}`,
-          'change the volume first, with keelson volume migrate or keelson volume resize',
+          'change the volume first, with keelson volume migrate or keelson volume update',
         ],
       },
     )

@@ -29,7 +29,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['description', 'the notes'],
   ['hostpci', 'PCI passthrough'],
   ['numa', 'the NUMA topology'],
-  ['protection', 'deletion protection; turn it on with "keelson vm protect"'],
+  ['protection', 'deletion protection; turn it on with "keelson vm protection enable"'],
   ['startup', 'the start order'],
   ['template', 'the template flag; it becomes an ordinary VM'],
   ['unused', 'a detached disk, whose data is not copied'],
