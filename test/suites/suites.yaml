@@ -96,7 +96,12 @@
     [
       simulation,
       overlapping-faults,
-      long/simulation,
+      long/simulation-1,
+      long/simulation-2,
+      long/simulation-3,
+      long/simulation-4,
+      long/simulation-5,
+      long/simulation-6,
       long/storage-simulation,
       long/mutants,
       long/status-simulation,

@@ -14,8 +14,11 @@ const ALONE = Number.POSITIVE_INFINITY
 /** Only a suite that declares DRBD 9 gets it, so that a record means the same on every machine. */
 const WITHOUT_DRBD_9 = ['env', '--unset=LAB_DRBD9_KO']
 
+/** Each batch of seeds has its own record, so a check can stop between two, or span machines. */
+const SIMULATION = { batches: 6, seeds: 500, firstSeed: 14_001 }
+
 const LONG_RUNS: readonly Step[] = [
-  { ...longRun('simulation', 'make sim SEEDS=3000 FROM=10001 JOBS=0'), load: ALONE },
+  ...Array.from({ length: SIMULATION.batches }, (_, index) => simulationBatch(index)),
   longRun('storage-simulation', 'make sim MIX=storage SEEDS=200'),
   longRun('mutants', 'make sim-mutants'),
   {
@@ -72,6 +75,12 @@ function tierPart(part: Part): Step {
 
 function longRun(name: string, line: string): Step {
   return { name: `long/${name}`, tier: 'long', topics: [], load: 1, command: line.split(' ') }
+}
+
+function simulationBatch(index: number): Step {
+  const { firstSeed, seeds } = SIMULATION
+  const range = `FROM=${firstSeed + index * seeds} SEEDS=${seeds}`
+  return longRun(`simulation-${index + 1}`, `make sim ${range} JOBS=1`)
 }
 
 function labScenario(name: string, { versions }: Declaration): Step {
