@@ -72,7 +72,7 @@ function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefin
   if (!vm || vm.tenant === tenant) return vm
   notes.add(`tenant "${vm.tenant}" was deleted, so the VM gets no tenant and no interfaces`)
   notes.add(
-    `to restore it for the current tenant of that name: --to ${vm.tenant}/${localName(vm.name)}`,
+    `to restore it for the current tenant of that name: --name ${vm.tenant}/${localName(vm.name)}`,
   )
   const spec = { ...vm.spec, rules: { ...vm.spec.rules, affinities: [] } }
   return withoutNetworking({ ...vm, tenant, spec })

@@ -43,7 +43,7 @@ const CAUSES = {
   NoVolumeQuorum: ['DRBD would lose quorum', 'bring back or add a replica or tiebreaker'],
   NotMovable: ['pinned, blocked from eviction or not yet started', 'see "keelson vm show"'],
   NotReplicated: ['no disks that stay available on another node', 'replicate all disks'],
-  NoCapacity: ['no other node fits', 'see "keelson placement verify --domain node"'],
+  NoCapacity: ['no other node fits', 'see "keelson placement verify --failure-domain node"'],
   NoControlPlane: ['the control plane fails with the same node', 'make it highly available'],
   NoFencing: [
     'failover waits for "keelson node confirm-off"',
