@@ -1,4 +1,5 @@
 /** Both flows with the real programs and oidc-provider, in Chromium. */
+import { execFileSync } from 'node:child_process'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type Programs, startPrograms } from '../oidc/programs.ts'
@@ -11,6 +12,7 @@ let provider: TestProvider
 let browser: Browser
 
 beforeAll(async () => {
+  execFileSync(process.execPath, ['console/build.ts'])
   programs = resources.use(await startPrograms())
   provider = resources.use(await startProvider([programs.origin]))
   browser = resources.use(await startBrowser())

@@ -1,5 +1,6 @@
 /** Reads an input file with a size limit, normalizing its encoding and line endings. */
 import { open } from 'node:fs/promises'
+import { resolve } from 'node:path'
 import { formatSize } from '@keelson/shared/model'
 import { decodeText } from '@keelson/shared/text'
 import { unreadableFileError, usageError } from '../errors/index.ts'
@@ -13,6 +14,11 @@ const LARGEST_BYTES = 1024 ** 2
  */
 export async function readText(path: string, shown: string = path): Promise<string> {
   return decodeText(await readBytes(path, shown))
+}
+
+/** Like `readText`, for a path that the user gave relative to `directory`. */
+export function readTextIn(directory: string, path: string): Promise<string> {
+  return readText(resolve(directory, path), path)
 }
 
 /** The bytes of a file, with the limit and the errors of `readText`. */

@@ -37,7 +37,7 @@ export const create = defineVerb({
   async run({ args: { name }, flags, session }) {
     const defaults = BackupTargetSpec.fromPartial({ location: `${DEFAULT_DIRECTORY}/${name}` })
     const spec = changedSpec(defaults, flags)
-    const secrets = await readSecrets(flags)
+    const secrets = await readSecrets(session, flags)
     if (secrets.recoveryKey === '')
       throw usageError('a recovery key is required: pass --save-key for a new one, or --key-file')
     if (/^https?:/.test(spec.location) && !flags.credentialsFile)

@@ -4,11 +4,12 @@
  */
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
+import { resolve } from 'node:path'
 import { type BackupTarget, BackupTargetServiceService } from '@keelson/shared/api'
 import { parseRecoveryKey, parseS3Credentials } from '@keelson/shared/backup-format'
 import { errorChain } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
-import { readText } from '../../files/index.ts'
+import { readTextIn } from '../../files/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import { type Arguments, type Invocation, type Session, text } from '../../verb/index.ts'
 
@@ -31,19 +32,25 @@ export interface Secrets {
 }
 
 /** Reads the files that the flags name. A generated key still needs `saveKey`. */
-export async function readSecrets(flags: SecretFlags): Promise<Secrets> {
+export async function readSecrets({ terminal }: Session, flags: SecretFlags): Promise<Secrets> {
   const { credentialsFile, keyFile } = flags
+  const read = (path: string): Promise<string> => readTextIn(terminal.directory, path)
+
   if (keyFile && flags.saveKey) throw usageError('--save-key and --key-file exclude each other')
   const generated = flags.saveKey ? randomBytes(32).toString('hex') : ''
-  const recoveryKey = keyFile ? parseRecoveryKey(await readText(keyFile), keyFile) : generated
+  const recoveryKey = keyFile ? parseRecoveryKey(await read(keyFile), keyFile) : generated
   if (!credentialsFile) return { recoveryKey, accessKeyId: '', secretAccessKey: '' }
-  return { recoveryKey, ...parseS3Credentials(await readText(credentialsFile), credentialsFile) }
+  return { recoveryKey, ...parseS3Credentials(await read(credentialsFile), credentialsFile) }
 }
 
 /** Writes a new key durably. An existing file may be the only key to other backups. */
 export async function saveKey({ terminal }: Session, path: string, key: string): Promise<void> {
   try {
-    await writeFile(path, `${key}\n`, { flag: 'wx', mode: 0o600, flush: true })
+    await writeFile(resolve(terminal.directory, path), `${key}\n`, {
+      flag: 'wx',
+      mode: 0o600,
+      flush: true,
+    })
   } catch (error) {
     const exists = (error as NodeJS.ErrnoException).code === 'EEXIST'
     const cause = exists ? 'it exists; pass --key-file to use the key in it' : errorChain(error)

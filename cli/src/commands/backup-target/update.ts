@@ -21,7 +21,7 @@ export const update = defineVerb({
     'backup-target update offsite --credentials-file s3.env',
   ],
   async run({ args: { name }, flags, session }) {
-    const secrets = await readSecrets(flags)
+    const secrets = await readSecrets(session, flags)
     const hasSecrets = Object.values(secrets).some((value) => value !== '')
     const client = await session.client()
     const { getBackupTarget, updateBackupTarget } = BackupTargetServiceService

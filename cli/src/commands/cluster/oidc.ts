@@ -10,7 +10,7 @@ import {
 import { roleCodec } from '@keelson/shared/codec'
 import type { Role } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { readText } from '../../files/index.ts'
+import { readTextIn } from '../../files/index.ts'
 import { describe, duration, type Field, type Paint } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import {
@@ -59,7 +59,11 @@ const setFlags = {
 
 type SetFlags = Invocation<Arguments, typeof setFlags>['flags']
 
-async function changed(before: OidcSettings, flags: SetFlags): Promise<OidcSettings> {
+async function changed(
+  directory: string,
+  before: OidcSettings,
+  flags: SetFlags,
+): Promise<OidcSettings> {
   const { clientId = before.clientId, issuer = before.issuer, issuerCa, sessionLifetime } = flags
   if (!issuer || !clientId) throw usageError('--issuer and --client-id are required the first time')
   const unknown = flags.removeGroup.find((name) => !before.groups.some((one) => one.name === name))
@@ -68,7 +72,7 @@ async function changed(before: OidcSettings, flags: SetFlags): Promise<OidcSetti
   return {
     issuer,
     clientId,
-    issuerCaPem: issuerCa ? await readText(issuerCa) : before.issuerCaPem,
+    issuerCaPem: issuerCa ? await readTextIn(directory, issuerCa) : before.issuerCaPem,
     scopes: flags.scope.length > 0 ? [...flags.scope] : before.scopes,
     usernameClaim: flags.usernameClaim ?? before.usernameClaim,
     groupsClaim: flags.groupsClaim ?? before.groupsClaim,
@@ -77,13 +81,13 @@ async function changed(before: OidcSettings, flags: SetFlags): Promise<OidcSetti
   }
 }
 
-async function readSecret({
-  clientSecretFile,
-  publicClient,
-}: SetFlags): Promise<string | undefined> {
+async function readSecret(
+  directory: string,
+  { clientSecretFile, publicClient }: SetFlags,
+): Promise<string | undefined> {
   if (!clientSecretFile) return publicClient ? '' : undefined
   if (publicClient) throw usageError('--client-secret-file and --public-client exclude each other')
-  const secret = (await readText(clientSecretFile)).trim()
+  const secret = (await readTextIn(directory, clientSecretFile)).trim()
   if (secret === '') throw usageError(`${clientSecretFile} is empty`)
   return secret
 }
@@ -150,10 +154,15 @@ const set = defineVerb({
   ],
   async run({ flags, session }) {
     const { dryRun } = flags
-    const clientSecret = await readSecret(flags)
+    const { directory } = session.terminal
+    const clientSecret = await readSecret(directory, flags)
     const client = await session.client()
     const before = await client.call(OidcServiceService.getOidcSettings, {})
-    const settings = await changed(before.settings ?? OidcSettings.fromPartial({}), flags)
+    const settings = await changed(
+      directory,
+      before.settings ?? OidcSettings.fromPartial({}),
+      flags,
+    )
     const response = await client.call(OidcServiceService.setOidcSettings, {
       settings,
       clientSecret,

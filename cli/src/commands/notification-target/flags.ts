@@ -2,11 +2,12 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
+import { resolve } from 'node:path'
 import { NotificationFormat, type NotificationTargetSpec } from '@keelson/shared/api'
 import { errorChain } from '@keelson/shared/errors'
 import { parseDuration } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { readText } from '../../files/index.ts'
+import { readTextIn } from '../../files/index.ts'
 import {
   type Arguments,
   choice,
@@ -80,10 +81,11 @@ export interface Secrets {
 
 /** Applies the flags to a spec. A generated signing key still needs `saveSigningKey`. */
 export async function readTarget(
+  directory: string,
   base: NotificationTargetSpec,
   flags: Flags,
 ): Promise<{ readonly spec: NotificationTargetSpec; readonly secrets: Secrets }> {
-  const { secretPath, url = base.url } = await readUrl(flags)
+  const { secretPath, url = base.url } = await readUrl(directory, flags)
   const spec = {
     url,
     sender: flags.from ?? base.sender,
@@ -108,41 +110,57 @@ export async function readTarget(
   }
 
   const secrets = {
-    password: passwordFile && (await readLine(passwordFile)),
-    signingKey: await readSigningKey(flags),
+    password: passwordFile && (await readLine(directory, passwordFile)),
+    signingKey: await readSigningKey(directory, flags),
     secretPath,
-    routingKey: routingKeyFile && (await readLine(routingKeyFile)).trim(),
-    accessToken: accessTokenFile && (await readLine(accessTokenFile)).trim(),
+    routingKey: routingKeyFile && (await readLine(directory, routingKeyFile)).trim(),
+    accessToken: accessTokenFile && (await readLine(directory, accessTokenFile)).trim(),
   }
   return { spec, secrets }
 }
 
-async function readUrl({ url, urlFile }: Flags): Promise<{ url?: string; secretPath?: string }> {
+async function readUrl(
+  directory: string,
+  { url, urlFile }: Flags,
+): Promise<{ url?: string; secretPath?: string }> {
   if (url && urlFile) throw usageError('--url and --url-file exclude each other')
   if (!urlFile) return url ? { url, secretPath: '' } : {}
-  const parsed = URL.parse(await readLine(urlFile))
+  const parsed = URL.parse(await readLine(directory, urlFile))
   if (!parsed || !/^https?:$/.test(parsed.protocol) || parsed.username || parsed.password)
     throw usageError(`${urlFile} must contain an http or https URL without a user name`)
   return { url: parsed.origin, secretPath: parsed.pathname + parsed.search }
 }
 
-async function readSigningKey({ keyFile, saveKey }: Flags): Promise<string | undefined> {
+async function readSigningKey(
+  directory: string,
+  { keyFile, saveKey }: Flags,
+): Promise<string | undefined> {
   if (keyFile && saveKey) throw usageError('--save-key and --key-file exclude each other')
-  if (!saveKey) return keyFile && (await readLine(keyFile)).trim()
-  if (existsSync(saveKey)) throw usageError(`${saveKey} exists`, 'pass --key-file to use its key')
+  if (!saveKey) return keyFile && (await readLine(directory, keyFile)).trim()
+  if (existsSync(resolve(directory, saveKey))) {
+    throw usageError(`${saveKey} exists`, 'pass --key-file to use its key')
+  }
   return `whsec_${randomBytes(32).toString('base64')}`
 }
 
-async function readLine(path: string): Promise<string> {
-  const lines = (await readText(path)).split(/\r\n?|\n/).filter((line) => line.trim() !== '')
+async function readLine(directory: string, path: string): Promise<string> {
+  const lines = (await readTextIn(directory, path))
+    .split(/\r\n?|\n/)
+    .filter((line) => line.trim() !== '')
   if (lines.length !== 1) throw usageError(`${path} must contain exactly one line`)
   return lines[0]!
 }
 
 /** Writes a generated key to the file of `--save-key`, if the flag is given. */
-export async function saveSigningKey({ saveKey }: Flags, { signingKey }: Secrets): Promise<void> {
+export async function saveSigningKey(
+  directory: string,
+  { saveKey }: Flags,
+  { signingKey }: Secrets,
+): Promise<void> {
   if (!saveKey) return
-  await writeFile(saveKey, `${signingKey}\n`, { flag: 'wx', mode: 0o600 }).catch((error) => {
+
+  const path = resolve(directory, saveKey)
+  await writeFile(path, `${signingKey}\n`, { flag: 'wx', mode: 0o600 }).catch((error) => {
     throw usageError(`cannot save the signing key to ${saveKey}: ${errorChain(error)}`)
   })
 }

@@ -51,14 +51,18 @@ export const create = defineVerb({
     'notification-target create monitor --url-file ping.url --heartbeat 1m',
   ],
   async run({ args: { name }, flags, session }) {
-    const { secrets, spec } = await readTarget(NotificationTargetSpec.fromPartial({}), flags)
+    const { secrets, spec } = await readTarget(
+      session.terminal.directory,
+      NotificationTargetSpec.fromPartial({}),
+      flags,
+    )
     if (!spec.url) throw usageError('--url or --url-file is required')
     if (spec.username && !secrets.password) throw usageError('--username needs --password-file')
     const client = await session.client()
     const request = { name, spec, labels: { ...flags.label }, dryRun: true }
     const checked = await client.call(service.createNotificationTarget, request)
     if (flags.dryRun) return printOutcome(session, checked, 'would be created')
-    await saveSigningKey(flags, secrets)
+    await saveSigningKey(session.terminal.directory, flags, secrets)
     await client.call(service.createNotificationTarget, { ...request, dryRun: false })
     await setSecretsAndPrint(session, name, secrets)
   },
@@ -83,7 +87,11 @@ export const update = defineVerb({
       return requireResponseField(notificationTarget, `notification target "${name}"`)
     }
     const before = await read()
-    const { secrets, spec } = await readTarget(requireResponseField(before.spec, 'spec'), flags)
+    const { secrets, spec } = await readTarget(
+      session.terminal.directory,
+      requireResponseField(before.spec, 'spec'),
+      flags,
+    )
     await client.call(service.setNotificationTargetSecrets, { ...secrets, name, dryRun: true })
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(service.updateNotificationTarget, {
@@ -94,7 +102,7 @@ export const update = defineVerb({
       }),
     )
     if (dryRun) return printOutcome(session, response, 'would be changed')
-    await saveSigningKey(flags, secrets)
+    await saveSigningKey(session.terminal.directory, flags, secrets)
     await setSecretsAndPrint(session, name, secrets)
   },
 })

@@ -13,7 +13,7 @@ import {
 } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
-import { readText } from '../../files/index.ts'
+import { readTextIn } from '../../files/index.ts'
 import { parseNodeScopedName } from '../../noun/index.ts'
 import { describe, type View } from '../../output/index.ts'
 import { outcomeView, requireResponseField, rowView, subjectOf } from '../../resource/index.ts'
@@ -153,7 +153,7 @@ export const unlock = defineVerb({
   examples: ['pool unlock n1/vault --key-file vault.key'],
   async run({ args: { name }, flags, session }) {
     const { dryRun } = flags
-    const key = await readText(flags.keyFile)
+    const key = await readTextIn(session.terminal.directory, flags.keyFile)
     const client = await session.client()
     const request = { ...parseNodeScopedName(name, flags.node), recoveryKey: key, dryRun }
     const response = await client.call(unlockStoragePool, request)
