@@ -90,7 +90,8 @@ it('sets and removes the texts of a VM', async () => {
 
 it('keeps unquoted text as typed, and still reads numbers', async () => {
   const spec = '{ displayName: 2.50, priority: 0x10, compute: { vcpus: 2.0, memoryBytes: 4G } }'
-  const labels = '{ version: 1.10, site: 0421, commit: 12e3, live: True, 1.0: a, 1.00: b }'
+  const labels =
+    '{ version: 1.10, site: 0421, commit: 12e3, live: True, 1.0: a, 1.00: b, null: 010, ok: yes, day: 2026-12-01 }'
   const manifest = `virtualMachine: { meta: { name: 007, labels: ${labels} }, spec: ${spec} }`
   await cluster.ok('apply', manifest)
   await cluster.ok('diff', manifest)
@@ -103,6 +104,9 @@ it('keeps unquoted text as typed, and still reads numbers', async () => {
     live: 'True',
     '1.0': 'a',
     '1.00': 'b',
+    null: '010',
+    ok: 'yes',
+    day: '2026-12-01',
   })
   for (const name of ['007', 'from-file']) {
     expect((await cluster.show('vm', name)).spec).toMatchObject({

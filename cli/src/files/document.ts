@@ -70,7 +70,8 @@ function keepTypedText(
   visit(document, {
     Scalar(position, node, ancestors) {
       const { source, value } = node
-      const isConverted = typeof value === 'number' || typeof value === 'boolean'
+      const isNullWord = position === 'key' && value === null && Boolean(source)
+      const isConverted = typeof value === 'number' || typeof value === 'boolean' || isNullWord
       if (!isConverted || source === undefined || !ancestors.some(isPair)) return
 
       const owner = ancestors.at(-3)

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { SshCredentials, SshIdentity } from '@keelson/shared/exec'
+import { decodeText } from '@keelson/shared/text'
 import type { Terminal } from '../../terminal/index.ts'
 import type { Session } from '../../verb/index.ts'
 import type { SshConfig } from './config.ts'
@@ -40,10 +41,10 @@ export async function readIdentities(
 ): Promise<SshIdentity[]> {
   const read = async (file: string): Promise<SshIdentity> => {
     const path = resolve(terminal.directory, file)
-    const content = await readFile(path, 'utf8').catch((cause) => {
+    const bytes = await readFile(path).catch((cause) => {
       throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
     })
-    return { path, content }
+    return { path, content: decodeText(bytes) }
   }
   if (given !== undefined) return [await read(given)]
 
