@@ -32,7 +32,7 @@ const FLAGS: readonly (readonly [part: RegExp, flag: string])[] = [
   [/\brules\.nodes\b/, '--node'],
   [/\btolerations\b/, '--toleration'],
   [/\bgroups\b/, '--spread or --pack'],
-  [/\baffinities\b/, '--near or --apart-from'],
+  [/\baffinities\b/, '--affinity or --anti-affinity'],
   [/\breplica_rules\b/, '--spread-by'],
 ]
 const FIELD = /^(spec|demand|steps\[(\d+)\]|flavors\[(\d+)\])((?:\.[a-z_]+|\[\d+\])*): (.*)$/s

@@ -59,7 +59,7 @@ export const list = defineVerb({
   async run({ flags, session }) {
     const { after, before, follow, outcome, since } = flags
     if (follow && before !== undefined)
-      throw usageError('--follow and --before are mutually exclusive')
+      throw usageError('--watch and --before are mutually exclusive')
     const request: ListAuditEntriesRequest = {
       actor: flags.actor ?? '',
       tenant: flags.tenant ?? '',

@@ -31,7 +31,7 @@ export const list = defineVerb({
   ],
   async run({ flags, session }) {
     const { follow, grouped } = flags
-    if (follow && grouped) throw usageError('--follow and --grouped are mutually exclusive')
+    if (follow && grouped) throw usageError('--watch and --grouped are mutually exclusive')
     const client = await session.client()
     const [subject = '', ...subjects] = flags.subject
     const filter = { subject, subjects, warningsOnly: flags.warnings }

@@ -80,8 +80,8 @@ describe('the past of a host', () => {
   })
 
   it.each([
-    ['--history --readings', 'use only one of --diff, --history and --readings'],
-    ['--since 1d', '--since requires --history or --readings'],
+    ['--history --readings', 'use only one of --diff, --history and --metrics'],
+    ['--since 1d', '--since requires --history or --metrics'],
     ['--diff @soon', '"soon" is not a time'],
   ])('%s is refused', async (flags, problem) => {
     const { code, stderr } = await run(`node hardware n1 ${flags}`)

@@ -53,9 +53,9 @@ export const hardware = defineVerb({
   async run({ args: { name }, flags, session }) {
     const { diff, history, readings, section, since } = flags
     if ([diff !== undefined, history, readings].filter(Boolean).length > 1)
-      throw usageError('use only one of --diff, --history and --readings')
+      throw usageError('use only one of --diff, --history and --metrics')
     if (since !== undefined && !history && !readings)
-      throw usageError('--since requires --history or --readings')
+      throw usageError('--since requires --history or --metrics')
     if (diff === '@profile') return printDeviations(session, name)
     if (diff !== undefined) return printDifferences(session, section, name, diff)
     if (history) return printTimeline(session, section, name, since)

@@ -118,7 +118,7 @@ describe('placement verify', () => {
     const { code, stdout } = await cluster.run('placement verify')
     expect([code, stdout]).toEqual([
       0,
-      'No failover guarantee is configured. To check one: placement verify --domain rack\n',
+      'No failover guarantee is configured. To check one: placement verify --failure-domain rack\n',
     ])
   })
 

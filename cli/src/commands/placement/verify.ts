@@ -76,7 +76,9 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
     human({ paint, wide }) {
       const to = describe(paint, wide)
       if (checks.length === 0) {
-        to.line('No failover guarantee is configured. To check one: placement verify --domain rack')
+        to.line(
+          'No failover guarantee is configured. To check one: placement verify --failure-domain rack',
+        )
         return to.text()
       }
       const broken = checks.filter(({ holds }) => !holds)

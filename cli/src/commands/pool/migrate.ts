@@ -37,7 +37,7 @@ export const migrate = defineVerb({
     'pool migrate n1/plain --pool vault --class secure --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
-    if (name.split('/').at(-1) === flags.to) throw usageError('--to must name another pool')
+    if (name.split('/').at(-1) === flags.to) throw usageError('--pool must name another pool')
     const client = await session.client()
     const migrated: string[] = []
     const refusals: string[] = []

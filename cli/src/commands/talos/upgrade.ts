@@ -48,7 +48,7 @@ export const upgrade = defineVerb({
   ],
   async run({ flags, session }) {
     if (Boolean(flags.image) === Boolean(flags.to ?? flags.schematic))
-      throw usageError('specify --to, --schematic or both, or else --image')
+      throw usageError('specify --talos-version, --schematic or both, or else --image')
     const cluster = await openTalosCluster(session, flags)
     const nodes = await surveyNodes(session, cluster, flags.node, async (machine) => {
       const installer = chooseInstaller(machine, flags)

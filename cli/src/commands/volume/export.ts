@@ -68,10 +68,10 @@ export const exportVolume = defineVerb({
 async function checkTarget(target: string, path: string, force: boolean): Promise<void> {
   const existing = await lstat(path).catch(() => undefined)
   if (target === '-' || existing?.isFile() === false)
-    throw usageError(`--to ${target} is not a regular file`)
+    throw usageError(`--output-file ${target} is not a regular file`)
   if (existing && !force)
     throw new KeelsonError('ALREADY_EXISTS', `${target} already exists`, {
-      details: ['choose another file with --to, or overwrite it with --force'],
+      details: ['choose another file with --output-file, or overwrite it with --force'],
     })
 }
 

@@ -47,7 +47,7 @@ export const adopt = defineVerb({
     'cluster import --kubeconfig cozystack.yaml --output-dir switch-over',
   ],
   async run({ flags: { dryRun, kubeconfig, to }, session }) {
-    if (!dryRun && to === undefined) throw usageError('specify --to DIRECTORY or --dry-run')
+    if (!dryRun && to === undefined) throw usageError('specify --output-dir DIRECTORY or --dry-run')
     const verdicts = planAdoption(await readCozystack(createKubectl(kubeconfig, session.terminal)))
     const isWritten = !dryRun && to !== undefined
     if (isWritten) await writeFiles(to, verdicts)
