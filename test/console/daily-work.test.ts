@@ -183,6 +183,18 @@ it('guides through a disk replacement, across a reload', async () => {
   await page.unrouteAll({ behavior: 'ignoreErrors' })
 })
 
+it("keeps a long form's buttons in view above a phone's keyboard", async () => {
+  const height = 250
+  await user.page.setViewportSize({ ...PHONE, height })
+  await user.visit('machines')
+  await user.open('New VM', { Name: 'long' })
+
+  expect(await user.dialog.evaluate((one) => one.scrollHeight > one.clientHeight)).toBe(true)
+  const button = (await user.dialog.locator('[type=submit]').boundingBox())!
+  expect(button.y + button.height).toBeLessThan(height)
+  await user.cancel()
+})
+
 it('fits every page on a phone, and signs out there', async () => {
   const { page } = user
   await page.setViewportSize(PHONE)
