@@ -5,8 +5,12 @@ import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import type { Outcome } from '../../cli/src/testing/index.ts'
 import { helpExamples, parseCommand } from '../docs/command-lines.ts'
-import { isBroken, runExample, startExampleCluster } from '../docs/example-cluster.ts'
-import type { Cluster } from '../manifests/cluster.ts'
+import {
+  type ExampleCluster,
+  isBroken,
+  runExample,
+  startExampleCluster,
+} from '../docs/example-cluster.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 import type { RecordedCommand } from './commands.ts'
 import { hasCommit, releasedCli } from './released-cli.ts'
@@ -28,7 +32,7 @@ const examples = [...new Set(recorded.flatMap((one) => one.examples))].filter(
   (line) => !current.has(line) && !line.includes('ubuntu-24.04'),
 )
 
-let cluster: Cluster
+let cluster: ExampleCluster
 
 beforeAll(async () => {
   cluster = await startExampleCluster()
@@ -95,10 +99,10 @@ it.skipIf(!hasCommit(RELEASE))('gives former spellings their output and exit cod
   const released = await releasedCli(RELEASE, directory.path)
   let compared = 0
 
-  // Streams, metrics and usage change from one moment to the next. The release looks for
-  // --flavors in the process's directory.
+  // Streams, metrics, usage and backups change from one moment to the next. The release cannot
+  // read today's app definitions.
   for (const line of examples.filter(
-    (one) => !/watch|follow|wait |readings|vm top|usage|--flavors/.test(one),
+    (one) => !/watch|follow|wait |readings|vm top|usage|cluster backup|app lint/.test(one),
   )) {
     // The cluster's revision can advance between the two runs.
     await vi.waitFor(async () => {
