@@ -33,6 +33,7 @@ const SETUP = [
   'ssh-key create laptop --from deploy.pub',
   'network create lan --subnet 10.1.0.0/24',
   'network create public --subnet 192.0.2.0/24 --physical public --bridge bond0 --share',
+  'network update public --subnet 2001:db8::/64 --routed-range 2001:db8:100::/48',
   'router create edge --network lan --external-network public',
   'floating-ip create www --network public',
   'security-group create web --select tier=web --in tcp:443',

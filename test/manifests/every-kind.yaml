@@ -25,6 +25,7 @@ router:
   spec:
     networks: [lan, backend]
     exit: { network: public, floatingAddresses: [{ virtualMachine: web, address: 192.0.2.2 }] }
+    routes: [{ destination: 10.30.0.0/16, virtualMachine: web }]
 virtualMachines:
   - meta: { name: template, tenant: shop }
     spec:
@@ -74,14 +75,18 @@ networks:
         - { cidr: 10.1.0.0/24, gateway: 10.1.0.1, dhcp: {} }
         - { cidr: "FD00:0::/64", gateway: "fd00::0001" }
   - meta: { name: backend, tenant: shop }
-    spec: { subnets: [{ cidr: 10.2.0.0/24, gateway: 10.2.0.1 }] }
+    spec: { subnets: [{ cidr: 10.2.0.0/24, gateway: 10.2.0.1 }], ipv6From: public, slaac: true }
   - meta: { name: public }
     spec:
       kind: flat
       physicalNetwork: public
       bridgeMappings: [{ bridge: bond0 }]
       sharedWithChildren: true
-      subnets: [{ cidr: 192.0.2.0/24, gateway: 192.0.2.1 }]
+      subnets:
+        - { cidr: 192.0.2.0/24, gateway: 192.0.2.1 }
+        - { cidr: "2001:db8::/64", gateway: "2001:db8::1" }
+      routedRanges: ["2001:DB8:100::/48"]
+      bgp: { asn: 64512, peers: [{ address: 192.0.2.1, asn: 64500 }] }
 image:
   meta: { name: os }
   spec:

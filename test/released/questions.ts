@@ -229,6 +229,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   WatchNetworks: {},
   CreateNetwork: withSpecOf('GetNetwork', 'network', 'green'),
   UpdateNetwork: withSpecOf('GetNetwork', 'network', 'lan'),
+  SetNetworkSecrets: { name: 'public', dryRun },
   DeleteNetwork: { name: 'spare', dryRun },
   ListNetworkPorts: { network: 'lan' },
   TracePackets: { from: 'shop-1', to: 'shop-2', protocol: 'TRAFFIC_PROTOCOL_TCP', port: 443 },

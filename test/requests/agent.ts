@@ -87,6 +87,7 @@ const CAPABILITIES = [
   'machine-tuning',
   'machine-imported-hardware',
   'machine-pause',
+  'routed-networks',
 ]
 const LINKS = [
   { name: 'eth0', kind: 'PHYSICAL', mtu: 1_500 },

@@ -72,6 +72,38 @@ it('finds nothing in a cluster that has a healthy resource of every kind', () =>
   expect(findingsAnHourAfter([])).toEqual([])
 })
 
+it.each([
+  [['Pending', 'Pending', 'Pending'], 'BgpDown'],
+  [['Ready', 'Ready', 'Pending'], 'BgpSessionDown'],
+])('reports BGP speakers in the phases %j as %s', (phases, reason) => {
+  const network = cluster.state.table('network').get('uplink')!
+  const bgp = {
+    asn: 64_512,
+    peers: [{ address: '203.0.113.1', asn: 64_500 }],
+    nodeSelector: '',
+    bfd: false,
+    multihop: false,
+  }
+  const speakers = phases.flatMap((phase, index) => {
+    const { status, ...node } = cluster.state.nodes.get(`n${index}`)!
+    const assignment = { kind: 'bgp', name: 'uplink', node: `n${index}`, phase, message: '' }
+    const capabilities = [...status.capabilities, 'bgp']
+    return [
+      { kind: 'node', id: `n${index}`, value: { ...node, status: { ...status, capabilities } } },
+      { kind: 'hostItem', id: `n${index}/bgp/uplink`, value: assignment },
+    ]
+  })
+
+  const routed = {
+    kind: 'network',
+    id: 'uplink',
+    value: { ...network, spec: { ...network.spec, routedRanges: ['198.51.100.0/24'], bgp } },
+  }
+  expect(findingsAnHourAfter([routed, ...speakers])).toMatchObject([
+    { reason, subjects: ['network/uplink'] },
+  ])
+})
+
 it('exempts no kind whose status has a phase, except tenants', () => {
   const withPhase = RESOURCES.filter(({ kind }) =>
     [...cluster.state.table(kind).values()].some(

@@ -11,6 +11,7 @@ const CHANGES: Readonly<Record<string, readonly [name: string, patch: object]>> 
   'Bridge.node': ['n0/br9', { node: 'n1' }],
   'FloatingIp.address': ['shop/www', { address: '203.0.113.99' }],
   'FloatingIp.network': ['shop/www', { network: 'lan' }],
+  'LoadBalancer.ipv6': ['shop/front', { ipv6: true }],
   'LoadBalancer.network': ['shop/front', { network: '' }],
   'LoadBalancer.router': ['shop/front', { router: 'other' }],
   'Network.kind': ['shop/lan', { kind: 'NETWORK_KIND_VLAN', physicalNetwork: 'other', vlanId: 7 }],

@@ -71,9 +71,10 @@ async function referToWorkloads({ call, run }: BackupCluster): Promise<void> {
   ]
   await call('CreateVirtualMachine', { ...vm('erp', { ...nic('lan'), disks }), labels: {} })
   const exit = { network: 'out', floatingAddresses: [{ virtualMachine: 'erp' }] }
+  const routes = [{ destination: '10.30.0.0/16', virtualMachine: 'erp' }]
   await call('CreateRouter', {
     name: 'edge',
-    spec: { networks: ['lan'], exit, peers: ['acme/own'] },
+    spec: { networks: ['lan'], exit, routes, peers: ['acme/own'] },
   })
   await run('CreateVmSnapshot', { name: 'first', virtualMachine: 'erp' })
   await run('CreateBackup', { name: 'of-vm', virtualMachine: 'erp' })

@@ -60,6 +60,7 @@ const NOT_CREATED: Partial<Record<RecordKind, string>> = {
   formerName: 'written by the deletion',
   hardwareProfile: 'names no object',
   idempotencyKey: BY_UID,
+  networkSecret: 'names no object',
   notificationQueue: 'history, which only administrators receive',
   notificationSecret: 'names no object',
   notificationTarget: 'names no object',

@@ -99,6 +99,8 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['ovs-vswitchd', 'openvswitch-switch', SWITCHES],
   ['ovn-northd', 'ovn-central', OVN],
   ['ovn-controller', 'ovn-host', OVN],
+  ['bird', 'bird2', ['test/networks']],
+  ['/usr/lib/frr/bgpd', 'frr', ['test/networks']],
   ['iperf3', 'iperf3', ['test/bench/networks']],
   // Guests boot with it, and have no libraries.
   ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, DKMS, 'test/lab/uml']],

@@ -30,7 +30,7 @@
 
 - integration: Networks
   suites: ["lab: private-dns", switches]
-  real: Open vSwitch, OVN
+  real: Open vSwitch, OVN, BIRD, FRR
   versions: [openvswitch-switch, ovn-central]
   leavesOut: Kernel datapath
 

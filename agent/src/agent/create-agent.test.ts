@@ -125,6 +125,8 @@ describe('an agent', () => {
     const itemKinds = [
       'bridge',
       ...networks,
+      'routed-networks',
+      'bgp',
       'image',
       'image-sandbox',
       'volumeCopy',

@@ -3,6 +3,7 @@
  * and simulated nodes.
  */
 
+import { bgpModule } from '../networks/bgp/index.ts'
 import { bridgeModule } from '../networks/bridges/index.ts'
 import { networkModule } from '../networks/ovn/index.ts'
 import { simulateWireguard } from '../networks/wireguard/index.ts'
@@ -23,6 +24,7 @@ import { metadataModule } from '../vms/metadata/index.ts'
 const MODULES: readonly DriverModule[] = [
   bridgeModule,
   networkModule,
+  bgpModule,
   imageModule,
   volumeExportModule,
   volumeImportModule,

@@ -18,7 +18,7 @@ export interface Difference {
 const ORDERED =
   /^spec\.(disks|interfaces|bridgeMappings|compute\.devices)$|\.(dnsServers|ntpServers|searchDomains)$/
 const ADDRESS =
-  /^spec\.(.*\.)?(address|cidrs?|destination|dnsServers|excludedRanges|gateway|ipAddresses|nextHop|ntpServers)$/
+  /^spec\.(.*\.)?(address|cidrs?|destination|dnsServers|excludedRanges|gateway|ipAddresses|nextHop|ntpServers|routedRanges)$/
 
 /** A text that is equal for values that mean the same. */
 function fingerprint(value: unknown, field: string): string {

@@ -104,9 +104,14 @@ async function printList<R extends ResourceName>(
     [field]: items,
     nextPageToken,
   })
-  await session.print(listView(kind, items, listJson(field, json)))
+
   const isTable = session.format === 'table' || session.format === 'wide'
-  if (isTable && items.length === 0) session.progress.note(`no ${kind.plural}`)
+  const isWhole = names.length + where.length === 0 && (selector ?? match ?? limit) === undefined
+  const embedded = isTable && isWhole ? await definition.list?.embedded?.(session, filter) : []
+  const rows = [...items, ...(embedded ?? [])]
+  await session.print(listView(kind, rows, listJson(field, json)))
+
+  if (isTable && rows.length === 0) session.progress.note(`no ${kind.plural}`)
   if (isTable && (nextPageToken !== '' || items.length < found.items.length))
     session.progress.note(`showing only the first ${items.length} ${kind.plural}`)
   for (const item of items)

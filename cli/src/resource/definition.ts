@@ -59,6 +59,11 @@ export interface ListOverrides<T> {
   readonly examples?: readonly string[]
   /** Warnings about an item, printed after the list. */
   warningsOf?(item: T): readonly string[]
+  /**
+   * More rows, which are parts of other resources and have no name or labels. Only an unfiltered
+   * table has them: scripts and `apply` take the items of other formats for resources.
+   */
+  embedded?(session: Session, filter: Values): Promise<readonly T[]>
 }
 
 /** Additions to the generic `show`. */

@@ -53,6 +53,12 @@ export function networkHandlers(
       return { network: presentCommitted(term, networks, request.name, committed) }
     },
 
+    async setNetworkSecrets(request, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      const committed = await submit('SetNetworkSecrets', request)
+      return { network: presentCommitted(term, networks, request.name, committed) }
+    },
+
     async deleteNetwork(request, context) {
       const { submit, term } = authorizeMutation(current, context)
       const { name } = request

@@ -12,6 +12,7 @@ import {
   TRACKED_KINDS,
   type TrackedOnNodes,
   unwantedAssignments,
+  vmsLackingIpv6,
   volumesNeedingDualPrimary,
   volumesToAttach,
 } from '../kinds/index.ts'
@@ -23,6 +24,8 @@ import { type IsolationDeps, isolate, submitInBatches, tryInspectRecord } from '
 const ACTOR = 'controller/carriers'
 /** Nodes per transaction; each writes a record and its desired state's generation. */
 const NODES_PER_COMMAND = 50
+/** VMs per transaction; each may also write the records of its networks. */
+const VMS_PER_COMMAND = 10
 /** Maximum rounds of assignment updates in one pass. */
 const MOST_ROUNDS = 3
 /** Unchanged resources of a numerous kind that one pass checks. */
@@ -60,8 +63,8 @@ function createSelector(
 }
 
 /**
- * Sends changed networks, routers and VMs to their nodes, fails over NAT gateways, and attaches
- * volumes on the nodes that are to run their VMs.
+ * Sends changed networks, routers and VMs to their nodes, fails over NAT gateways, gives VMs the
+ * addresses of a new routed prefix, and attaches volumes on the nodes that are to run their VMs.
  */
 export function createAssignmentController(
   deps: IsolationDeps & {
@@ -82,6 +85,11 @@ export function createAssignmentController(
       size: NODES_PER_COMMAND,
       subjectOf: (name) => `router/${name}`,
       commandOf: (routers) => admission.plain('MoveRouterExits', ACTOR, { routers }),
+    })
+    await submitInBatches(deps, vmsLackingIpv6(state), {
+      size: VMS_PER_COMMAND,
+      subjectOf: (name) => `vm/${name}`,
+      commandOf: (vms) => admission.plain('AddIpv6Addresses', ACTOR, { vms }),
     })
     try {
       await tellAll(

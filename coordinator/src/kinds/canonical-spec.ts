@@ -12,6 +12,7 @@ import { canonicalTaints } from './cluster/node/node.ts'
 import { admitTenantSpec } from './cluster/tenant/admit.ts'
 import type { AnyResource } from './kind.ts'
 import { admitNetworkSpec } from './networks/network/index.ts'
+import { withStoredPrefix } from './networks/network/routed-prefix.ts'
 import { planDisks } from './storage/disk/plan.ts'
 import { admitPoolSpec } from './storage/pool/admit.ts'
 import { admitVolumeSpec } from './storage/replica/admit.ts'
@@ -22,7 +23,8 @@ type Canonicalise = (spec: never, name: string, state: StateView) => object
 
 /** Kinds whose admission is not declared in `Resource.written`. */
 const BY_KIND: Readonly<Record<string, Canonicalise>> = {
-  network: (spec: NetworkSpec) => admitNetworkSpec(spec),
+  network: (spec: NetworkSpec, name, state) =>
+    withStoredPrefix(admitNetworkSpec(spec), state.table('network').get(name)?.spec),
   node: ({ taints, witness, ...spec }: NodeSpec) => ({
     ...spec,
     ...(taints && { taints: canonicalTaints(taints) }),

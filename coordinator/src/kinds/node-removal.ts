@@ -21,14 +21,19 @@ export function decideDeleteEmptyNode(
   const things = Map.groupBy(desiredItems(state, node), ({ kind }) => kind)
   if (things.size === 0) return withoutReferences(state, node, decision)
   const carried = [...things].map(
-    ([kind, { length }]) => `${length} ${kind}${length > 1 ? 's' : ''}`,
+    ([kind, { length }]) =>
+      `${length} ${kind === 'bgp' ? 'BGP speaker' : kind}${length > 1 ? 's' : ''}`,
   )
+  const speakerHint = "a BGP speaker ends with the node's bridge, or the label that selects it"
   throw new KeelsonError(
     'FAILED_PRECONDITION',
     `node "${node}" still has ${carried.join(' and ')}`,
     {
       reason: 'in-use',
-      details: ['delete them first, while its agent runs'],
+      details: [
+        'delete them first, while its agent runs',
+        ...(things.has('bgp') ? [speakerHint] : []),
+      ],
     },
   )
 }

@@ -20,6 +20,7 @@ import { setting } from './cluster/setting/index.ts'
 import { shutdown } from './cluster/shutdown/index.ts'
 import { tenant } from './cluster/tenant/index.ts'
 import { registerOwnedKinds, tenantDeletion } from './cluster/tenant-deletion/index.ts'
+import { bgp } from './networks/bgp/index.ts'
 import { bridge } from './networks/bridge/index.ts'
 import { floatingIp } from './networks/floating-ip/index.ts'
 import { loadBalancer } from './networks/load-balancer/index.ts'
@@ -82,6 +83,7 @@ export const KINDS = [
   floatingIp,
   loadBalancer,
   securityGroup,
+  bgp,
   oidc,
   notificationTarget,
   transitEncryption,

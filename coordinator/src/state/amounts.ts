@@ -19,6 +19,7 @@ const PLAIN = [
   'snapshots',
   'networks',
   'outsideAddresses',
+  'routedPrefixes',
 ] as const satisfies readonly Plain[]
 const GROUPS = ['classStorageBytes', 'devices', 'extended'] as const
 

@@ -141,8 +141,9 @@ function seatsOfVm({ meta, spec, status }: VirtualMachine): readonly Seat[] {
 }
 
 function seatsOfRouter({ meta, ports, probes, spec, status }: RouterSeats): readonly Seat[] {
-  const { exitAddress, floatingAddresses } = status
+  const { exitAddress, exitIpv6Address, floatingAddresses } = status
   const outside = [exitAddress, ...floatingAddresses.map(({ address }) => address)]
+  if (exitIpv6Address !== undefined) outside.push(exitIpv6Address)
   return [
     ...Object.entries(ports).map(([network, key]) => ({
       network,

@@ -39,6 +39,23 @@ function portsAreUnique(state: StateView, report: Report): void {
     }
 }
 
+/** Two networks with one prefix would get each other's traffic. */
+function prefixesAreUnique(state: StateView, report: Report): void {
+  const owners = new Map<string, string>()
+  for (const { meta, spec } of state.table('network').values()) {
+    if (spec.ipv6From === undefined) continue
+
+    const owner = `network/${meta.name}`
+    const prefix = spec.subnets.find(({ cidr }) => cidr.includes(':'))?.cidr ?? 'no prefix'
+    const other = owners.get(prefix)
+    if (other !== undefined) report('prefix-unique', owner, `has ${prefix}, as ${other} has`)
+    owners.set(prefix, owner)
+
+    if (!state.table('network').get(spec.ipv6From)?.spec.routedRanges)
+      report('prefix-range-exists', owner, `network "${spec.ipv6From}" has no routed range`)
+  }
+}
+
 /** The index is maintained incrementally, and must match a full rebuild. */
 function indexIsRight(state: StateView, report: Report): void {
   const anew = createNetworkIndex()
@@ -55,4 +72,9 @@ function indexIsRight(state: StateView, report: Report): void {
 }
 
 /** Checked with all others. */
-export const NETWORK_INVARIANTS = [segmentsAreUnique, portsAreUnique, indexIsRight] as const
+export const NETWORK_INVARIANTS = [
+  segmentsAreUnique,
+  portsAreUnique,
+  prefixesAreUnique,
+  indexIsRight,
+] as const

@@ -126,3 +126,15 @@ export const NEW_IN_SCHEMA_24: NewFeatures = {
   // An older coordinator would delete the volumes if the restore failed.
   dataBackupRestore: ({ overwrites }) => overwrites && 'restore of a backup in place',
 }
+
+/** Features that need schema version 25. */
+export const NEW_IN_SCHEMA_25: NewFeatures = {
+  network({ spec }) {
+    if (spec.routedRanges ?? spec.bgp) return 'network with routed ranges or BGP'
+    return (spec.ipv6From ?? spec.slaac) ? 'network with a routed prefix or SLAAC' : undefined
+  },
+  router: ({ spec }) => spec.routes && 'router with static routes',
+  loadBalancer: ({ spec }) => (spec.ipv6 ? 'IPv6 load balancer' : undefined),
+  tenant: ({ spec }) =>
+    spec.quota.routedPrefixes === undefined ? undefined : 'quota for routed prefixes',
+}

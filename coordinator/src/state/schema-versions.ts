@@ -35,6 +35,7 @@ import {
   NEW_IN_SCHEMA_22,
   NEW_IN_SCHEMA_23,
   NEW_IN_SCHEMA_24,
+  NEW_IN_SCHEMA_25,
   type NewFeatures,
 } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
@@ -231,6 +232,8 @@ const SCHEMA_23 = additive(NEW_IN_SCHEMA_23, [])
 
 const SCHEMA_24 = additive(NEW_IN_SCHEMA_24, [])
 
+const SCHEMA_25 = additive(NEW_IN_SCHEMA_25, ['networkSecret'])
+
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [
   { adds: ['ovsBridge'] },
@@ -353,6 +356,7 @@ const CHANGES: readonly SchemaChange[] = [
   SCHEMA_22,
   SCHEMA_23,
   SCHEMA_24,
+  SCHEMA_25,
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */

@@ -189,10 +189,12 @@ function useOfBackup(backup: RecordTypes['dataBackup']): RecordUsage | undefined
 }
 
 /** What a network takes of its tenant. */
-function useOfNetwork({ meta: { tenant } }: Network): RecordUsage | undefined {
-  return tenant === undefined
-    ? undefined
-    : { tenant, direct: new Map([['networks', 1]]), drawn: NOTHING }
+function useOfNetwork({ meta: { tenant }, spec }: Network): RecordUsage | undefined {
+  if (tenant === undefined) return undefined
+
+  const direct = new Map([['networks', 1]])
+  if (spec.ipv6From !== undefined) direct.set('routedPrefixes', 1)
+  return { tenant, direct, drawn: NOTHING }
 }
 
 /** What a router takes of its tenant: its own address outside, and floating ones. */

@@ -5,11 +5,16 @@
 import { type AssignmentKey, staleAssignments, unwantedAssignments } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 
-const TABLES = { network: 'network', router: 'router', machine: 'virtualMachine' } as const
+const TABLES = {
+  network: 'network',
+  router: 'router',
+  bgp: 'network',
+  machine: 'virtualMachine',
+} as const
 
 /** All missing, outdated and unwanted assignments of VMs, networks and routers. */
 export function pendingAssignments(state: StateView): readonly AssignmentKey[] {
-  const things = (['network', 'router', 'machine'] as const).flatMap((kind) =>
+  const things = (['network', 'router', 'bgp', 'machine'] as const).flatMap((kind) =>
     state
       .table(TABLES[kind])
       .sortedIds()

@@ -7,6 +7,7 @@ import { isAbsolute, join } from 'node:path'
 import { KeelsonError } from '../errors/index.ts'
 
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
+  bird2: ['bird'],
   clevis: ['clevis'],
   'clevis-tpm2': ['clevis-encrypt-tpm2'],
   coreutils: ['cp', 'dd', 'sync', 'timeout', 'true'],

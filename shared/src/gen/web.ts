@@ -1012,6 +1012,11 @@ export const updateNetwork: Method<{ readonly name?: string; readonly spec?: obj
   answer: () => UpdateNetworkResponseShape,
 }
 
+export const setNetworkSecrets: Method<{ readonly name?: string; readonly bgpPassword?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, SetNetworkSecretsResponse> = {
+  path: '/keelson.v1.NetworkService/SetNetworkSecrets',
+  answer: () => SetNetworkSecretsResponseShape,
+}
+
 export const deleteNetwork: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteNetworkResponse> = {
   path: '/keelson.v1.NetworkService/DeleteNetwork',
   answer: () => DeleteNetworkResponseShape,
@@ -2381,6 +2386,10 @@ export interface WatchNetworksResponse {
 }
 
 export interface UpdateNetworkResponse {
+  readonly network?: model.Network
+}
+
+export interface SetNetworkSecretsResponse {
   readonly network?: model.Network
 }
 
@@ -5479,6 +5488,7 @@ const LoadBalancerSpecShape: Shape = {
   machineSelector: '',
   ports: [() => LoadBalancerPortShape],
   unchecked: false,
+  ipv6: { maybe: false },
 }
 
 const LoadBalancerPortShape: Shape = {
@@ -5547,6 +5557,10 @@ const NetworkSpecShape: Shape = {
   domain: { maybe: '' },
   metadata: { maybe: false },
   shareNames: { maybe: false },
+  routedRanges: { maybe: [''] },
+  bgp: { maybe: () => BgpSettingsShape },
+  ipv6From: { maybe: '' },
+  slaac: { maybe: false },
 }
 
 const BridgeMappingShape: Shape = {
@@ -5574,6 +5588,19 @@ const RouteShape: Shape = {
   nextHop: '',
 }
 
+const BgpSettingsShape: Shape = {
+  asn: 0,
+  peers: [() => BgpPeerShape],
+  nodeSelector: '',
+  bfd: false,
+  multihop: false,
+}
+
+const BgpPeerShape: Shape = {
+  address: '',
+  asn: 0,
+}
+
 const NetworkStatusShape: Shape = {
   phase: { after: 'NETWORK_PHASE_' },
   conditions: [() => ConditionShape],
@@ -5584,6 +5611,9 @@ const NetworkStatusShape: Shape = {
   reachableNodeCount: 0,
   portCount: 0,
   subnets: [() => SubnetUsageShape],
+  routedRanges: { maybe: [() => SubnetUsageShape] },
+  bgpSpeakers: { maybe: [() => BgpSpeakerShape] },
+  hasBgpPassword: { maybe: false },
 }
 
 const NetworkNodeShape: Shape = {
@@ -5597,6 +5627,12 @@ const SubnetUsageShape: Shape = {
   cidr: '',
   totalAddresses: 0,
   usedAddresses: 0,
+}
+
+const BgpSpeakerShape: Shape = {
+  node: '',
+  announcing: false,
+  message: '',
 }
 
 const ListNetworksResponseShape: Shape = {
@@ -5617,6 +5653,10 @@ const WatchNetworksResponseShape: Shape = {
 }
 
 const UpdateNetworkResponseShape: Shape = {
+  network: { maybe: () => NetworkShape },
+}
+
+const SetNetworkSecretsResponseShape: Shape = {
   network: { maybe: () => NetworkShape },
 }
 
@@ -6064,6 +6104,7 @@ const RouterSpecShape: Shape = {
   networks: [''],
   exit: { maybe: () => RouterExitShape },
   peers: { maybe: [''] },
+  routes: { maybe: [() => StaticRouteShape] },
 }
 
 const RouterExitShape: Shape = {
@@ -6077,6 +6118,11 @@ const FloatingAddressShape: Shape = {
   address: '',
 }
 
+const StaticRouteShape: Shape = {
+  destination: '',
+  virtualMachine: '',
+}
+
 const RouterStatusShape: Shape = {
   phase: { after: 'NETWORK_PHASE_' },
   message: '',
@@ -6084,6 +6130,9 @@ const RouterStatusShape: Shape = {
   exitAddress: '',
   floatingAddresses: [() => FloatingAddressShape],
   connectedPeers: { maybe: [''] },
+  exitIpv6Address: { maybe: '' },
+  upstreamRoutes: { maybe: [() => RouteShape] },
+  usesBgp: { maybe: false },
 }
 
 const UpdateRouterResponseShape: Shape = {
@@ -6209,6 +6258,7 @@ const TenantResourcesShape: Shape = {
   extended: { mapOf: 0 },
   outsideAddresses: { maybe: 0 },
   backupBytes: { maybe: 0 },
+  routedPrefixes: { maybe: 0 },
 }
 
 const TenantStatusShape: Shape = {

@@ -12,12 +12,13 @@ export type {
   BackupTask,
   RepositoryHealth,
 } from './backup-job.ts'
+export type { BgpSpec } from './bgp.ts'
 export { type BridgePortSpec, HOST_NAT, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'
 export * from './failover-timers.ts'
 export type { ImageVolume } from './image.ts'
 export type { MigrationOrder } from './migration.ts'
-export type { DhcpSpec, NetworkSpec, SubnetSpec } from './network.ts'
+export { type DhcpSpec, type NetworkSpec, ROUTED_NETWORKS, type SubnetSpec } from './network.ts'
 export type { PortSpec } from './port.ts'
 export type {
   ItemKind,

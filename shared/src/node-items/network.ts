@@ -16,6 +16,9 @@ import {
   physicalNetwork,
 } from './fields.ts'
 
+/** The capability of agents that filter routed IPv6 and source addresses, and know static routes. */
+export const ROUTED_NETWORKS = 'routed-networks'
+
 const dhcp = v.object({
   leaseSeconds: integer(60, 2 ** 31),
   dnsServers: v.array(ipAddress),
@@ -47,6 +50,10 @@ const spec = v.object({
   sharesSwitch: v.optional(v.boolean()),
   /** Guests may use the metadata service. */
   hasMetadata: v.optional(v.boolean()),
+  /** The IPv6 subnet is reachable from outside, so guests accept only what a group allows. */
+  isPublic: v.optional(v.boolean()),
+  /** Guests derive their IPv6 addresses from router advertisements. */
+  slaac: v.optional(v.boolean()),
 })
 
 /** The item "network". */

@@ -6,6 +6,7 @@
 import type * as v from 'valibot'
 import type { ItemPhase } from '../model/index.ts'
 import { backupJob } from './backup-job.ts'
+import { bgp } from './bgp.ts'
 import { bridge } from './bridge.ts'
 import type { Infer } from './fields.ts'
 import { image } from './image.ts'
@@ -38,6 +39,7 @@ export interface ItemSchemas {
 /** The schemas by the `kind` on the wire. */
 export const ITEMS = {
   backupJob,
+  bgp,
   bridge,
   image,
   machine: vmItemSchemas,

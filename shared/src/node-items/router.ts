@@ -42,6 +42,8 @@ const gateway = v.object({
   /** Outbound traffic uses the gateway's first IPv4 address. */
   snat: v.boolean(),
   floating: v.array(v.object({ outside: ipAddress, inside: ipAddress })),
+  /** The only internal ranges that exchange packets with the outside. Absent: no filter. */
+  allowedRanges: v.optional(v.array(cidr)),
 })
 
 const balancedPort = v.object({
@@ -59,6 +61,8 @@ const balancer = v.object({
   /** Backends that fail the health check receive no traffic. */
   isChecked: v.boolean(),
   ports: v.array(balancedPort),
+  /** The gateway also balances it, although its address is in an internal network. */
+  isPublic: v.optional(v.boolean()),
 })
 
 const spec = v.object({
@@ -71,6 +75,8 @@ const spec = v.object({
   balancers: v.optional(v.array(balancer)),
   /** Peered routers. */
   peers: v.optional(v.array(itemUid)),
+  /** Ranges behind guests, which may send from them. */
+  routes: v.optional(v.array(v.object({ destination: cidr, nextHop: ipAddress }))),
 })
 
 const status = v.object({

@@ -17,6 +17,7 @@ import {
   NO_METRICS,
   NO_RULES,
 } from '@keelson/shared/model'
+import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 
 const NODE = 'n0'
 
@@ -26,7 +27,13 @@ export function sampleTerm(): Term {
   addStorage(world)
   addImage(world)
   const hypervisor = { accelerator: 'kvm', problem: '', cpuModels: [], cpuFeatures: [] }
-  world.run('RecordHello', NODE, { hello: { ...helloOf(NODE), hypervisor }, address: '10.0.0.1' })
+  for (const [index, node] of world.state.nodes.sortedIds().entries()) {
+    const hello = helloOf(node, {
+      itemKinds: [ROUTED_NETWORKS],
+      ...(node === NODE && { hypervisor }),
+    })
+    world.run('RecordHello', node, { hello, address: `10.0.0.${index + 1}` })
+  }
   addNetworks(world)
   addTenantAndVm(world)
   addFailingHardware(world)
@@ -117,7 +124,14 @@ function addNetworks({ run }: World): void {
     run('CreateNetwork', name, { name, labels: {}, spec })
   }
   add('lan', '10.1.0', {})
-  add('public', '192.0.2', { kind: 'Flat', physicalNetwork: 'public' })
+  const peers = [{ address: '192.0.2.1', asn: 64_500 }]
+  const bgp = { asn: 64_512, peers, nodeSelector: '!silent', bfd: false, multihop: false }
+  add('public', '192.0.2', {
+    kind: 'Flat',
+    physicalNetwork: 'public',
+    routedRanges: ['198.51.100.0/24'],
+    bgp,
+  })
   const exit = { network: 'public', keepSources: false, floatingAddresses: [] }
   run('CreateRouter', 'edge', { name: 'edge', labels: {}, spec: { networks: ['lan'], exit } })
 }

@@ -86,11 +86,11 @@ describe('networks of two hosts', () => {
     await h2!.vswitch.kill('daemon')
     expect(await reached()).toEqual(['', ''])
     await h2!.vswitch.kill('server')
-    await expect.poll(() => h2!.told().kinds).toEqual([])
+    await expect.poll(() => h2!.told().kinds).toEqual(['routed-networks'])
     expect(h2!.told().observed[0]).toMatchObject({ phase: 'Ready' })
     await h2!.boot()
     await expect.poll(reached).toEqual(NAMES)
-    await expect.poll(() => h2!.told().kinds).toHaveLength(4)
+    await expect.poll(() => h2!.told().kinds).toHaveLength(5)
   })
 
   it('follow a port to another host', async () => {

@@ -2,6 +2,7 @@
  * The OVN driver: writes the node's desired networks, ports, routers and security groups to its
  * local OVN databases.
  */
+import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import type { BatchDriver, DriverContext } from '../../reconcile/index.ts'
 import {
   type Operation,
@@ -163,7 +164,8 @@ export function createOvnDriver(
     name: 'networks',
     kinds: KINDS,
     periodMs: PERIOD_MS,
-    capabilities: () => (isInstalled && nodeSwitch.tables() ? KINDS : []),
+    capabilities: () =>
+      isInstalled && nodeSwitch.tables() ? [...KINDS, ROUTED_NETWORKS] : [ROUTED_NETWORKS],
     accept(desired) {
       items = new Set(desired)
       wanted = readDesiredNetworking(desired, node)

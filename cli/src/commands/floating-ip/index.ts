@@ -4,6 +4,7 @@ import { usageError } from '../../errors/index.ts'
 import { defineNoun, specVerbs } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { floatingIpKind } from './kind.ts'
+import { readRouterEntries } from './router-entries.ts'
 
 interface SpecValues {
   readonly network: string | undefined
@@ -26,7 +27,10 @@ export const floatingIp = defineNoun(
     title: 'floating IPs',
     example: 'www',
     isTenantOwned: true,
-    list: { filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) } },
+    list: {
+      filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
+      embedded: readRouterEntries,
+    },
     remove: { summary: 'release a floating IP' },
     manifest: { spec: 'completed' },
   },

@@ -1,7 +1,7 @@
 /** The flags that set and change a load balancer's spec. */
 import { type LoadBalancerPort, type LoadBalancerSpec, TrafficProtocol } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { optionalToggle, repeated, text } from '../../verb/index.ts'
+import { optionalToggle, repeated, text, toggle } from '../../verb/index.ts'
 
 const PROTOCOLS = new Map([
   ['tcp', TrafficProtocol.TRAFFIC_PROTOCOL_TCP],
@@ -15,6 +15,7 @@ export const specFlags = {
     complete: 'network',
   }),
   address: text('ip', 'virtual IP (default: the next free address)'),
+  ipv6: toggle('allocate an IPv6 virtual IP; an external one comes from a routed prefix'),
   select: text('selector', 'label selector for the backend VMs (default: all VMs of the tenant)'),
   port: repeated(
     'protocol:port[=target]',
@@ -40,6 +41,7 @@ export interface SpecValues {
   readonly router: string | undefined
   readonly network: string | undefined
   readonly address: string | undefined
+  readonly ipv6: boolean
   readonly select: string | undefined
   readonly port: readonly LoadBalancerPort[]
   readonly check: boolean | undefined
@@ -51,6 +53,7 @@ export function changedSpec(spec: LoadBalancerSpec, flags: SpecValues): LoadBala
     router: flags.router ?? spec.router,
     network: flags.network ?? spec.network,
     address: flags.address ?? spec.address,
+    ipv6: flags.ipv6 || spec.ipv6,
     machineSelector: flags.select ?? spec.machineSelector,
     ports: flags.port.length > 0 ? [...flags.port] : spec.ports,
     unchecked: flags.check === undefined ? spec.unchecked : !flags.check,

@@ -1,5 +1,6 @@
 /** Defines the table columns and detail view of networks. */
 import {
+  type BgpSpeaker,
   type BridgeMapping,
   type Network,
   type NetworkNode,
@@ -67,6 +68,9 @@ export const networkKind: Kind<Network> = {
       ['Shared', spec?.sharedWithChildren ? 'with descendant tenants' : ''],
       ['Isolated', spec?.isolatePorts ? 'VMs reach only the gateway' : ''],
       ['Spoofing', spec?.allowSpoofing ? 'VMs may send from any address' : ''],
+      ['IPv6 prefix', spec?.ipv6From ? `routed through ${spec.ipv6From}` : ''],
+      ['SLAAC', spec?.slaac ? 'VMs derive their IPv6 addresses from their MAC addresses' : ''],
+      ['BGP', bgpText(network)],
       ...lifeFields(meta, nowMs),
     ])
     const subnets = (spec?.subnets ?? []).map((subnet, index) => ({
@@ -74,6 +78,11 @@ export const networkKind: Kind<Network> = {
       usage: status?.subnets[index],
     }))
     to.section('Subnets:', (inner) => inner.table(subnetColumns, subnets))
+    const { bgpSpeakers = [], routedRanges = [] } = status ?? {}
+    if (routedRanges.length > 0)
+      to.section('Routed ranges:', (inner) => inner.table(rangeColumns, routedRanges))
+    if (bgpSpeakers.length > 0)
+      to.section('BGP speakers:', (inner) => inner.table(speakerColumns, bgpSpeakers))
     to.section('Hosts:', (inner) => inner.table(nodeColumns, status?.nodes ?? []))
     describeConditions(to, status?.conditions ?? [], nowMs)
   },
@@ -132,6 +141,33 @@ const nodeColumns: readonly Column<NetworkNode>[] = [
   { title: 'READY', cell: ({ ready }) => yesNo(ready) },
   { title: 'MESSAGE', cell: ({ message }) => message },
 ]
+
+const rangeColumns: readonly Column<SubnetUsage>[] = [
+  { title: 'RANGE', cell: ({ cidr }) => cidr },
+  { title: 'TAKEN', cell: taken },
+  { title: 'UNIT', cell: ({ cidr }) => (cidr.includes(':') ? '/64 prefixes' : 'addresses') },
+]
+
+const speakerColumns: readonly Column<BgpSpeaker>[] = [
+  { title: 'NODE', cell: ({ node }) => node },
+  { title: 'ANNOUNCING', cell: ({ announcing }) => yesNo(announcing) },
+  { title: 'MESSAGE', cell: ({ message }) => message },
+]
+
+/** "AS 64512 to 192.0.2.1 (AS 64500), BFD, password". */
+function bgpText({ spec, status }: Network): string {
+  if (!spec?.bgp) return ''
+
+  const { asn, bfd, multihop, nodeSelector, peers } = spec.bgp
+  const parts = [
+    `AS ${asn} to ${peers.map((peer) => `${peer.address} (AS ${peer.asn})`).join(' and ')}`,
+    nodeSelector && `from nodes with ${nodeSelector}`,
+    multihop && 'multihop',
+    bfd && 'BFD',
+    status?.hasBgpPassword && 'password',
+  ]
+  return parts.filter(Boolean).join(', ')
+}
 
 function nameVisibility(isShared = false): string {
   return isShared

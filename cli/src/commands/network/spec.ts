@@ -11,6 +11,7 @@ import {
   toggle,
   wholeNumber,
 } from '../../verb/index.ts'
+import { type RoutingValues, routingFlags, withRouting } from './routing.ts'
 import { applySubnetFlags, type SubnetValues, subnetFlags } from './subnets.ts'
 
 const { NETWORK_KIND_FLAT, NETWORK_KIND_GENEVE, NETWORK_KIND_VLAN } = NetworkKind
@@ -41,6 +42,7 @@ export const specFlags = {
     'MTU (default: the Ethernet MTU, less any tunnel overhead)',
     [1_280, 9_216],
   ),
+  ...routingFlags,
 }
 
 /** Boolean flags of `network create`, off by default. */
@@ -68,7 +70,7 @@ export const updateToggleFlags = {
 }
 
 /** What `specFlags` and the switches give. */
-export interface SpecValues extends SubnetValues {
+export interface SpecValues extends SubnetValues, RoutingValues {
   readonly bridge: ListChange<BridgeMapping>
   readonly mtu: number | undefined
   readonly names: string | undefined
@@ -99,6 +101,7 @@ export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
     physicalNetwork: physical ?? '',
     bridgeMappings: [],
     subnets: [],
+    routedRanges: [],
     mtuBytes: 0,
     allowSpoofing: false,
     isolatePorts: false,
@@ -110,7 +113,7 @@ export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
 export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
   if (changedList(flags.bridge).length > 0 && spec.physicalNetwork === '')
     throw usageError('--bridge requires a physical network (--physical)')
-  return {
+  const changed = {
     ...spec,
     bridgeMappings: changedList(flags.bridge, spec.bridgeMappings),
     subnets: applySubnetFlags(flags, spec.subnets),
@@ -122,6 +125,7 @@ export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
     isolatePorts: flags.isolate ?? spec.isolatePorts,
     sharedWithChildren: flags.share ?? spec.sharedWithChildren,
   }
+  return withRouting(changed, flags)
 }
 
 /** "" is none. */

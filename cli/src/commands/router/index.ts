@@ -22,7 +22,7 @@ export const router = defineNoun(
     kind: routerKind,
     flags: specFlags,
     changed: changedSpec,
-    empty: { networks: [], exit: undefined, peers: [] },
+    empty: { networks: [], exit: undefined, peers: [], routes: [] },
     create: {
       summary: 'create a router between networks, optionally with a NAT gateway',
       description:
@@ -37,13 +37,14 @@ export const router = defineNoun(
       ],
     },
     update: {
-      summary: "change a router's networks, external network, floating IPs or peers",
+      summary: "change a router's networks, external network, floating IPs, routes or peers",
       description:
         'Omitted settings are unchanged; a list is replaced as a whole, so --floating-ip must ' +
         'name every floating IP to keep. Fails if the router was modified concurrently.',
       examples: [
         'router update edge --network lan --network db',
         'router update edge --floating-ip web=192.0.2.109 --floating-ip mail',
+        'router update edge --route 10.30.0.0/16=web',
         'router update edge --peer none --dry-run',
       ],
     },

@@ -1,5 +1,11 @@
 /** Defines the table columns and detail view of routers. */
-import { type FloatingAddress, networkPhaseToJSON, type Router } from '@keelson/shared/api'
+import {
+  type FloatingAddress,
+  networkPhaseToJSON,
+  type Route,
+  type Router,
+  type StaticRoute,
+} from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
 import { type Column, enumLabel, toneOf } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
@@ -34,12 +40,22 @@ export const routerKind: Kind<Router> = {
       ['External network', spec?.exit?.network ?? 'nothing'],
       ['Gateway node', status?.exitNode ?? ''],
       ['External address', status?.exitAddress ?? ''],
+      ['External IPv6 address', status?.exitIpv6Address ?? ''],
       ['Peers', (spec?.peers ?? []).map((name) => peerText(name, router)).join(', ')],
       ['Sources', spec?.exit?.keepSources ? 'VMs keep their source addresses (no SNAT)' : ''],
       ...lifeFields(meta, nowMs),
     ])
     const floating = status?.floatingAddresses ?? []
     if (floating.length > 0) to.section('Floating IPs:', (inner) => inner.table(FLOATING, floating))
+
+    const routes = spec?.routes ?? []
+    if (routes.length > 0) to.section('Static routes:', (inner) => inner.table(STATIC, routes))
+
+    const upstream = status?.upstreamRoutes ?? []
+    const title = status?.usesBgp
+      ? 'Routes announced by BGP:'
+      : 'Routes to add on the upstream router:'
+    if (upstream.length > 0) to.section(title, (inner) => inner.table(UPSTREAM, upstream))
   },
 }
 
@@ -57,4 +73,14 @@ function peerText(name: string, { meta, status }: Router): string {
 const FLOATING: readonly Column<FloatingAddress>[] = [
   { title: 'ADDRESS', cell: ({ address }) => address },
   { title: 'MACHINE', cell: ({ virtualMachine }) => virtualMachine },
+]
+
+const STATIC: readonly Column<StaticRoute>[] = [
+  { title: 'DESTINATION', cell: ({ destination }) => destination },
+  { title: 'VM', cell: ({ virtualMachine }) => virtualMachine },
+]
+
+const UPSTREAM: readonly Column<Route>[] = [
+  { title: 'DESTINATION', cell: ({ destination }) => destination },
+  { title: 'NEXT HOP', cell: ({ nextHop }) => nextHop },
 ]

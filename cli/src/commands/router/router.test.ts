@@ -48,7 +48,7 @@ it('create joins networks and asks for addresses outside', async () => {
   const { stdout } = await cluster.run(`${line} --floating web=192.0.2.9 --floating mail`)
   const floatingAddresses = [FLOATING, { virtualMachine: 'mail', address: '' }]
   const exit = { network: 'public', keepSources: false, floatingAddresses }
-  expect(asked).toEqual([{ networks: ['lan', 'db'], exit, peers: [] }])
+  expect(asked).toEqual([{ networks: ['lan', 'db'], exit, peers: [], routes: [] }])
   expect(stdout).toMatch(/^edge +Ready +lan +public +192.0.2.2 +n1 /m)
 })
 

@@ -1,5 +1,5 @@
 /** The flags that set and change a router's spec. */
-import type { FloatingAddress, RouterSpec } from '@keelson/shared/api'
+import type { FloatingAddress, RouterSpec, StaticRoute } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import {
   changedList,
@@ -38,6 +38,11 @@ export const specFlags = {
       complete: 'router',
     },
   ),
+  route: repeated(
+    'cidr=vm|none',
+    'static route through a VM, which may then send from that range; may be repeated',
+    orNone(parseRoute),
+  ),
   keepSources: optionalToggle(
     "SNAT outbound traffic to the router's address, as new routers do; --no-snat or " +
       "--keep-sources keeps the VMs' source addresses",
@@ -52,6 +57,7 @@ export interface SpecValues {
   readonly floating: ListChange<FloatingAddress>
   readonly keepSources: boolean | undefined
   readonly peer: readonly string[]
+  readonly route: ListChange<StaticRoute>
 }
 
 /** The spec with what the flags say changed. Raises INVALID_ARGUMENT for what does not fit it. */
@@ -59,15 +65,17 @@ export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
   const { exit, floating, keepSources, network, peer } = flags
   const peers = changedList(peer, spec.peers)
   const networks = changedList(network, spec.networks)
+  const routes = changedList(flags.route, spec.routes)
   const through = exit ?? spec.exit?.network ?? 'none'
   if (through === 'none') {
     if (changedList(floating).length > 0 || keepSources !== undefined)
       throw usageError('floating IPs and SNAT settings require --external-network (--exit)')
-    return { networks, exit: undefined, peers }
+    return { networks, exit: undefined, peers, routes }
   }
   return {
     networks,
     peers,
+    routes,
     exit: {
       network: through,
       keepSources: keepSources ?? spec.exit?.keepSources ?? false,
@@ -80,4 +88,11 @@ function parseFloating(value: string): FloatingAddress {
   const [virtualMachine = '', address = ''] = value.split('=')
   if (virtualMachine === '') throw usageError(`"${value}" must have the form web or web=192.0.2.9`)
   return { virtualMachine, address }
+}
+
+function parseRoute(value: string): StaticRoute {
+  const [, destination, virtualMachine] = /^([^=]+\/\d+)=([^=]+)$/.exec(value) ?? []
+  if (!destination || !virtualMachine)
+    throw usageError(`"${value}" must have the form 10.30.0.0/16=vpn`)
+  return { destination, virtualMachine }
 }

@@ -34,6 +34,7 @@ import {
 import type { Session } from '../../verb/index.ts'
 import { waitForBridge } from '../bridge/wait.ts'
 import { untilResolved } from './api-session.ts'
+import { enableIpv6 } from './ipv6.ts'
 import { DEFAULT_NAME } from './nodes.ts'
 
 const SSH_TIMEOUT_MS = 60_000
@@ -135,7 +136,12 @@ export async function createNetworks(
     ))
   if (uplink.kind === 'none') return
   const network = EXTERNAL_NETWORKS[uplink.kind]
-  await createExternalNetwork(client, network, uplink)
+  // Routed ranges are added after the creation, so repeating it would be refused.
+  const external = await ifFound(client.call(getNetwork, { name: network }))
+  if (!external?.network?.spec?.routedRanges.length)
+    await createExternalNetwork(client, network, uplink)
+  if (uplink.kind === 'bridge' && uplink.ipv6)
+    await enableIpv6(client, { external: network, internal: name }, uplink.ipv6)
   if (router?.spec?.exit?.network !== network)
     await client.call(
       updateRouter,

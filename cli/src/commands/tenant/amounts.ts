@@ -38,6 +38,7 @@ export const amountFlags = {
     'maximum number of IP addresses on external networks',
     [0, 1_000_000],
   ),
+  routedPrefixes: wholeNumber('count', 'maximum number of routed IPv6 prefixes', [0, 1_000_000]),
   device: repeated(
     'resource=count',
     'device quota, such as nvidia.com/gpu=2; may be repeated',
@@ -73,6 +74,7 @@ export interface Amounts {
   readonly machines: number | undefined
   readonly networks: number | undefined
   readonly outsideAddresses: number | undefined
+  readonly routedPrefixes: number | undefined
   readonly classStorage: readonly Pair[]
   readonly device: readonly Pair[]
   readonly other: readonly Pair[]
@@ -90,6 +92,7 @@ export function withAmounts(quota: TenantResources, flags: Amounts): TenantResou
     ...(flags.machines !== undefined && { virtualMachines: flags.machines }),
     ...(flags.networks !== undefined && { networks: flags.networks }),
     ...(flags.outsideAddresses !== undefined && { outsideAddresses: flags.outsideAddresses }),
+    ...(flags.routedPrefixes !== undefined && { routedPrefixes: flags.routedPrefixes }),
     classStorageBytes: { ...quota.classStorageBytes, ...Object.fromEntries(flags.classStorage) },
     devices: { ...quota.devices, ...Object.fromEntries(flags.device) },
     extended: { ...quota.extended, ...Object.fromEntries(flags.other) },
@@ -115,6 +118,7 @@ const PLAIN: readonly Sort[] = [
   { name: 'machines', read: ({ virtualMachines }) => virtualMachines, say: count },
   { name: 'networks', read: ({ networks }) => networks, say: count },
   { name: 'external addresses', read: (one) => one.outsideAddresses, say: count },
+  { name: 'routed prefixes', read: (one) => one.routedPrefixes, say: count },
 ]
 const GROUPS = [
   ['classStorageBytes', 'storage of class ', size],

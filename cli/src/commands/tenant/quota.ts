@@ -28,6 +28,7 @@ export const quota = defineVerb({
         'vms',
         'networks',
         'outside-addresses',
+        'routed-prefixes',
       ],
     }),
     ...mutationFlags,
@@ -75,6 +76,7 @@ const FIELDS: Readonly<Record<string, keyof TenantResources>> = {
   machines: 'virtualMachines',
   networks: 'networks',
   'outside-addresses': 'outsideAddresses',
+  'routed-prefixes': 'routedPrefixes',
 }
 
 /** Takes bounds away: plain ones by the name of their flag, others by their own. */

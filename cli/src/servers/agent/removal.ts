@@ -12,6 +12,8 @@ import {
   UNIT_FILE,
 } from './agent-files.ts'
 
+const BGP_DIRECTORY = '/run/keelson/networks-bgp'
+
 /** One line per storage object with Keelson's tags, whether or not the cluster knows it. */
 export async function listTaggedStorage(host: RemoteHost): Promise<string[]> {
   const found = await host.run(`
@@ -33,6 +35,9 @@ export async function removeAgent(host: RemoteHost): Promise<void> {
   await host.run(`
     systemctl disable -q --now keelson-agent 2>/dev/null
     systemctl stop keelson-watchdog 2>/dev/null
+    # BIRD outlives the agent, and would keep announcing its last routes.
+    [ ! -S ${BGP_DIRECTORY}/bird.sock ] || birdc -s ${BGP_DIRECTORY}/bird.sock down >/dev/null
+    rm -rf ${BGP_DIRECTORY}
     rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_DROP_IN_DIRECTORY} /run/keelson/volumes /etc/drbd.d/keelson.res
     rm -f ${UNIT_FILE} ${SLICE_DROP_IN} ${SETTINGS_FILE} ${TOKEN_FILE} /run/keelson/machines/watchdog.json
     rm -f ${DRBD_DROP_INS.join(' ')}

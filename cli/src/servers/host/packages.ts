@@ -3,6 +3,7 @@ import type { RemoteHost } from '@keelson/shared/exec'
 
 /** Units that Debian starts on installation, but whose programs Keelson runs itself. */
 const MASKED_UNITS: Readonly<Record<string, readonly string[]>> = {
+  bird2: ['bird'],
   'etcd-server': ['etcd'],
   haproxy: ['haproxy'],
   'ovn-central': ['ovn-central', 'ovn-northd', 'ovn-ovsdb-server-nb', 'ovn-ovsdb-server-sb'],

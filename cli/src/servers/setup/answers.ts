@@ -18,6 +18,7 @@ import {
 } from '../../verb/index.ts'
 import { sshLoginFlags } from '../ssh/index.ts'
 import { checkAddress, checkCidr, checkRange, subnetOf } from './ipv4.ts'
+import { checkIpv6Gateway, checkIpv6Range } from './ipv6.ts'
 
 const FILE = { complete: 'file' }
 
@@ -84,6 +85,16 @@ export const clusterFlags = {
     'address/length',
     'gateway of the bridged uplink (default: detected)',
     checkCidr,
+  ),
+  uplinkIpv6Gateway: valueFlag(
+    'address/64',
+    'IPv6 gateway of the bridged uplink',
+    checkIpv6Gateway,
+  ),
+  ipv6Range: valueFlag(
+    'cidr',
+    'IPv6 range that the gateway routes to the cluster; the default network gets a /64 of it',
+    checkIpv6Range,
   ),
   sshKey: text('file', 'public keys for new VMs (default: yours in ~/.ssh or ssh-agent)', FILE),
   ...serverFlags,

@@ -25,7 +25,7 @@ const STORAGE = [
 ]
 const VMS = ['libvirt-clients', 'libvirt-daemon-system', 'ovmf', 'qemu-system-x86', 'swtpm-tools']
 const IMAGES = ['qemu-utils', 'xz-utils', 'zstd']
-const NETWORKS = ['ethtool', 'nftables', 'openvswitch-switch', 'ovn-central', 'ovn-host']
+const NETWORKS = ['bird2', 'ethtool', 'nftables', 'openvswitch-switch', 'ovn-central', 'ovn-host']
 
 /**
  * Open vSwitch must release a bridged management interface at boot, or the server is unreachable

@@ -4,6 +4,7 @@ import type { Report } from '../host/index.ts'
 import type { Answers } from './answers.ts'
 import { NAT_GATEWAY, NAT_INTERFACE } from './host-nat.ts'
 import { addressOf, isHostRange, overlaps, subnetOf } from './ipv4.ts'
+import { containsGateway } from './ipv6.ts'
 import { linkWith, type Planned } from './plan-server.ts'
 import type { BridgedUplink, ClusterPlan, NetworkPlan, Uplink } from './record.ts'
 import type { SurveyedServer } from './survey.ts'
@@ -83,10 +84,13 @@ export function planNetwork(
 }
 
 function planUplink(servers: readonly Planned[], answers: Answers, report: Report): Uplink {
-  const uplink = chooseUplink(servers, answers, report)
+  const ipv4 = chooseUplink(servers, answers, report)
+  const uplink = withIpv6(ipv4, recordedPlan(servers, 'cluster')?.uplink, answers, report)
   const completed = recordedPlan(servers, 'completedCluster')?.uplink
   const isUpgrade =
-    completed?.kind === 'none' || (completed?.kind === 'nat' && uplink.kind === 'bridge')
+    completed?.kind === 'none' ||
+    (completed?.kind === 'nat' && uplink.kind === 'bridge') ||
+    sameData(completed, ipv4)
   if (completed && !isUpgrade && !sameData(completed, uplink))
     report.fail('', 'the uplink is already set up; change it with keelson router update default')
   if (uplink.kind !== 'bridge') return uplink
@@ -113,6 +117,28 @@ function chooseUplink(servers: readonly Planned[], answers: Answers, report: Rep
   if (!gateway) report.fail('', `${name} has no default route; pass --uplink-gateway`)
   if (!range) report.fail('', `pass --uplink-range with unused addresses on the network of ${name}`)
   return recorded ?? { kind: 'none' }
+}
+
+function withIpv6(
+  uplink: Uplink,
+  recorded: Uplink | undefined,
+  answers: Answers,
+  report: Report,
+): Uplink {
+  const earlier =
+    recorded?.kind === 'bridge' && uplink.kind === 'bridge' ? recorded.ipv6 : undefined
+  const gateway = answers.uplinkIpv6Gateway ?? earlier?.gateway
+  const range = answers.ipv6Range ?? earlier?.range
+  if (!gateway && !range) return uplink
+
+  if (uplink.kind !== 'bridge' || !gateway || !range) {
+    report.fail('', 'IPv6 needs --ipv6-range, --uplink-ipv6-gateway and --uplink INTERFACE')
+    return uplink
+  }
+
+  if (containsGateway(range, gateway))
+    report.fail('', `the routed range ${range} overlaps the uplink's own subnet ${gateway}`)
+  return { ...uplink, ipv6: { gateway, range } }
 }
 
 function checkUplinkRange(

@@ -45,8 +45,10 @@ function poolText(server: Planned): string {
 }
 
 function uplinkText(uplink: Uplink): string {
-  if (uplink.kind === 'bridge')
-    return `bridge on ${uplink.interface}, gateway ${uplink.gateway}, addresses ${uplink.range}`
+  if (uplink.kind === 'bridge') {
+    const ipv6 = uplink.ipv6 ? `, ${uplink.ipv6.range} routed by ${uplink.ipv6.gateway}` : ''
+    return `bridge on ${uplink.interface}, gateway ${uplink.gateway}, addresses ${uplink.range}${ipv6}`
+  }
   return uplink.kind === 'nat' ? "NAT through the servers' own addresses" : 'none'
 }
 

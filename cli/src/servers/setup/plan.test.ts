@@ -103,6 +103,7 @@ describe('a new cluster', () => {
     [{ uplink: 'eno1' }, 'pass --uplink-range'],
     [{ uplink: 'eno1', uplinkRange: '192.0.2.3-192.0.2.9' }, 'in use: 192.0.2.3'],
     [{ uplink: 'eno1', uplinkRange: '192.0.3.3-192.0.3.9' }, 'not inside 192.0.2.0/24'],
+    [{ ipv6Range: '2001:db8:100::/48' }, 'IPv6 needs --ipv6-range, --uplink-ipv6-gateway and'],
   ])('refuses %j', (answers, failure) => {
     expect(plan(fresh(3), answers).failures).toContain(failure)
   })
@@ -134,6 +135,19 @@ describe('a new cluster', () => {
 })
 
 describe('a repeated run', () => {
+  it('can add IPv6 to a bridged uplink, and then keeps it', () => {
+    const first = plan(fresh(3), { uplink: 'eno1', uplinkRange: '192.0.2.100-192.0.2.150' })
+    const answers = { uplinkIpv6Gateway: '2001:db8::1/64', ipv6Range: '2001:db8:100::/48' }
+    const second = plan(after(first, true), answers)
+    const ipv6 = { gateway: answers.uplinkIpv6Gateway, range: answers.ipv6Range }
+    expect(second).toMatchObject({ failures: '', cluster: { uplink: { ipv6 } } })
+
+    expect(plan(after(second, true))).toMatchObject({ failures: '', cluster: second.cluster })
+    expect(plan(after(second, true), { ipv6Range: '2001:db8:200::/48' }).failures).toContain(
+      'already set up',
+    )
+  })
+
   it.each([false, true])('keeps the plan in any order (complete: %s)', (isComplete) => {
     const first = plan(fresh(4), { subnet: '10.9.0.0/24', poolDirectory: '/srv/pool' })
     const second = plan(after(first, isComplete).reverse())

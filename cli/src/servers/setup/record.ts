@@ -35,6 +35,8 @@ export interface BridgedUplink {
   /** With its prefix length. */
   readonly gateway: string
   readonly range: string
+  /** The IPv6 gateway with its prefix length, and the range that it routes to the cluster. */
+  readonly ipv6?: { readonly gateway: string; readonly range: string }
 }
 
 /** How VMs reach the outside. */

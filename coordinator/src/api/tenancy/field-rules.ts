@@ -64,6 +64,7 @@ const node = reserved("cannot choose nodes, or change an administrator's choice"
 const pool = reserved('cannot choose pools', 'name a storage class instead')
 const replicas = reserved('cannot choose the replica count', 'name a storage class instead')
 const segment = reserved('cannot choose segments or physical networks')
+const routing = reserved('cannot set routed ranges or BGP', 'ask a cluster administrator')
 const kubernetes = reserved('cannot act for the Kubernetes layer')
 
 const VOLUME_COPY = { storageClass: see, replicas: replicaCount, kubernetes }
@@ -123,7 +124,14 @@ const VMS: FieldRules = {
 const NETWORKS: FieldRules = {
   CreateNetworkRequest: { name: newNetworkName },
   ListNetworkPortsRequest: { node },
-  NetworkSpec: { vni: segment, vlanId: segment, physicalNetwork: segment, bridgeMappings: segment },
+  NetworkSpec: {
+    vni: segment,
+    vlanId: segment,
+    physicalNetwork: segment,
+    bridgeMappings: segment,
+    routedRanges: routing,
+    bgp: routing,
+  },
   RouterExit: { keepSources: withoutSnat },
 }
 

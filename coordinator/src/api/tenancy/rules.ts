@@ -217,6 +217,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   UpdateResync: 'closed',
 
   // Cluster settings.
+  SetNetworkSecrets: 'closed',
   GetSettings: 'closed',
   CheckSettings: 'closed',
   UpdateSettings: 'closed',

@@ -1,6 +1,7 @@
 /** Node filters for network reachability and reserved bandwidth. */
 
 import { isTalos, type NetworkReservation } from '@keelson/shared/model'
+import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import {
   bridgeTo,
@@ -68,6 +69,9 @@ function missingFor(
       : 'Open vSwitch or OVN is not responding'
     return `node cannot carry network "${meta.name}" (${why})`
   }
+  const isRouted = spec.routedRanges ?? spec.ipv6From ?? spec.slaac
+  if (isRouted && !nodes[node].status.capabilities.includes(ROUTED_NETWORKS))
+    return `node cannot carry network "${meta.name}" (its agent does not support routed networks)`
   const mtuProblem = whyMtuTooLarge(state, nodes[node], spec)
   if (mtuProblem) return `node cannot carry network "${meta.name}" (${mtuProblem})`
   if (spec.kind === 'Geneve') return null

@@ -1,5 +1,10 @@
 /** Reports failed tunnels, and networks out of addresses. */
-import { rolloutWaits, subnetUsage, transitEncryptionStatus } from '../../kinds/index.ts'
+import {
+  rolloutWaits,
+  routedRangeUsage,
+  subnetUsage,
+  transitEncryptionStatus,
+} from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
@@ -49,7 +54,7 @@ function brokenTunnels(state: StateView): readonly FindingCase[] {
 
 function fullNetworks(state: StateView): readonly FindingCase[] {
   return [...state.table('network').values()].flatMap((network) => {
-    const subnets = subnetUsage(state, network)
+    const subnets = [...subnetUsage(state, network), ...routedRangeUsage(state, network)]
     const full = subnets.filter((one) => one.usedAddresses >= one.totalAddresses * NEARLY)
     const words = full.map((one) => `${one.usedAddresses} of ${one.totalAddresses} in ${one.cidr}`)
     return words.length > 0

@@ -15,6 +15,12 @@ export function networkMetrics(state: StateView): readonly Metric[] {
       subnet,
     })),
   )
+  const ranges = networks.flatMap(({ meta, status: { routedRanges = [] } }) =>
+    routedRanges.map((usage) => ({ labels: { network: meta.name, range: usage.cidr }, usage })),
+  )
+  const speakers = networks.flatMap(({ meta, status: { bgpSpeakers = [] } }) =>
+    bgpSpeakers.map((speaker) => ({ labels: { network: meta.name, node: speaker.node }, speaker })),
+  )
   const routers = [...state.table('router').values()].filter(({ spec }) => spec.exit)
   const phases = [...state.table('floatingIp').values()].map(
     (ip) => floatingIpStatus(state, ip).phase,
@@ -47,6 +53,26 @@ export function networkMetrics(state: StateView): readonly Metric[] {
       'network_addresses_used',
       'Number of allocated IP addresses.',
       subnets.map(({ labels, subnet }) => ({ labels, value: subnet.usedAddresses })),
+    ),
+    gauge(
+      'network_routed_range_size',
+      'Number of IPv4 addresses or IPv6 /64 prefixes in the routed range.',
+      ranges.map(({ labels, usage }) => ({ labels, value: usage.totalAddresses })),
+    ),
+    gauge(
+      'network_routed_range_used',
+      'Number of allocated IPv4 addresses or IPv6 /64 prefixes in the routed range.',
+      ranges.map(({ labels, usage }) => ({ labels, value: usage.usedAddresses })),
+    ),
+    gauge(
+      'bgp_speaker_announcing',
+      'Whether the node has an established BGP session for the network.',
+      speakers.map(({ labels, speaker }) => ({ labels, value: Number(speaker.announcing) })),
+    ),
+    gauge(
+      'bgp_speaker_ready',
+      "Whether all of the node's BGP sessions for the network are established.",
+      speakers.map(({ labels, speaker }) => ({ labels, value: Number(speaker.message === '') })),
     ),
     gauge(
       'router_exit_online',

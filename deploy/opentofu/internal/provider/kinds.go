@@ -118,6 +118,7 @@ var traits = map[string]map[string]trait{
 	"ComputeDemand":      {"cpu_model": sticky, "memory_bytes": sticky, "vcpus": sticky},
 	"FloatingIpSpec":     {"address": sticky},
 	"ImageSpec":          {"max_size_bytes": sticky},
+	"NetworkSpec":        {"ipv6_from": clearedByEmpty},
 	"NewVolume":          {"name": sticky},
 	"NodeSpec":           {"*": sticky},
 	"StoragePoolSpec":    {"*": sticky, "cordoned": createOnly, "wipe": createOnly},

@@ -18,6 +18,7 @@ export const loadBalancerSpecCodec = to.record<pb.LoadBalancerSpec, model.LoadBa
   machineSelector: to.text,
   ports: to.list(loadBalancerPortCodec),
   unchecked: to.bool,
+  ipv6: to.optional(to.bool),
 })
 
 export const loadBalancerMachineCodec = to.record<pb.LoadBalancerMachine, model.LoadBalancerMachine>({

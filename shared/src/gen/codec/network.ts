@@ -34,6 +34,19 @@ export const subnetCodec = to.record<pb.Subnet, model.Subnet>({
   dhcp: to.optional(dhcpOptionsCodec),
 })
 
+export const bgpPeerCodec = to.record<pb.BgpPeer, model.BgpPeer>({
+  address: to.text,
+  asn: to.number,
+})
+
+export const bgpSettingsCodec = to.record<pb.BgpSettings, model.BgpSettings>({
+  asn: to.number,
+  peers: to.list(bgpPeerCodec),
+  nodeSelector: to.text,
+  bfd: to.bool,
+  multihop: to.bool,
+})
+
 export const networkSpecCodec = to.record<pb.NetworkSpec, model.NetworkSpec>({
   kind: networkKindCodec,
   vni: to.number,
@@ -48,6 +61,10 @@ export const networkSpecCodec = to.record<pb.NetworkSpec, model.NetworkSpec>({
   domain: to.optional(to.text),
   metadata: to.optional(to.bool),
   shareNames: to.optional(to.bool),
+  routedRanges: to.unlessEmpty(to.texts),
+  bgp: to.optional(bgpSettingsCodec),
+  ipv6From: to.optional(to.text),
+  slaac: to.optional(to.bool),
 })
 
 export const networkNodeCodec = to.record<pb.NetworkNode, model.NetworkNode>({
@@ -63,6 +80,12 @@ export const subnetUsageCodec = to.record<pb.SubnetUsage, model.SubnetUsage>({
   usedAddresses: to.int64,
 })
 
+export const bgpSpeakerCodec = to.record<pb.BgpSpeaker, model.BgpSpeaker>({
+  node: to.text,
+  announcing: to.bool,
+  message: to.text,
+})
+
 export const networkStatusCodec = to.record<pb.NetworkStatus, model.NetworkStatus>({
   phase: networkPhaseCodec,
   conditions: to.list(conditionCodec),
@@ -73,6 +96,9 @@ export const networkStatusCodec = to.record<pb.NetworkStatus, model.NetworkStatu
   reachableNodeCount: to.number,
   portCount: to.number,
   subnets: to.list(subnetUsageCodec),
+  routedRanges: to.unlessEmpty(to.list(subnetUsageCodec)),
+  bgpSpeakers: to.unlessEmpty(to.list(bgpSpeakerCodec)),
+  hasBgpPassword: to.optional(to.bool),
 })
 
 export const networkCodec = to.record<pb.Network, model.Network>({

@@ -22,6 +22,7 @@ export const tenantResourcesCodec = to.record<pb.TenantResources, model.TenantRe
   extended: to.int64Map,
   outsideAddresses: to.optional(to.number),
   backupBytes: to.optional(to.int64),
+  routedPrefixes: to.optional(to.number),
 })
 
 export const tenantSpecCodec = to.record<pb.TenantSpec, model.TenantSpec>({

@@ -8,7 +8,7 @@ export type FloatingIpPhase = 'Reserved' | 'Assigned' | 'Unreachable'
 export interface FloatingIpSpec {
   /** External VLAN or flat network. Immutable. */
   readonly network: string
-  /** Address in the network's subnet; empty allocates one. Immutable. */
+  /** Address in the network's subnet or routed ranges; empty allocates one. Immutable. */
   readonly address: string
   /** VM of the same owner that gets the traffic; empty for none. Cleared when the VM is deleted. */
   readonly virtualMachine: string

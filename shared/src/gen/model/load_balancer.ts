@@ -26,6 +26,11 @@ export interface LoadBalancerSpec {
   readonly ports: readonly LoadBalancerPort[]
   /** Disables backend health checks. */
   readonly unchecked: boolean
+  /**
+   * Allocates an IPv6 virtual IP. An external one comes from the routed prefix of one of the
+   * router's networks. Immutable.
+   */
+  readonly ipv6?: boolean
 }
 
 /** A VM behind a load balancer. */

@@ -19,7 +19,7 @@ export interface BridgeMapping {
   readonly bridge: string
 }
 
-/** A static route announced by DHCP. */
+/** A route to a destination through a next hop. */
 export interface Route {
   /** Destination, such as "10.30.0.0/16". */
   readonly destination: string
@@ -57,6 +57,31 @@ export interface Subnet {
   readonly excludedRanges: readonly string[]
   /** DHCP options; absent disables DHCP. */
   readonly dhcp?: DhcpOptions
+}
+
+/** An upstream BGP router. */
+export interface BgpPeer {
+  /** IPv4 or IPv6 address. Either kind of session carries the routes of both families. */
+  readonly address: string
+  /** AS number. */
+  readonly asn: number
+}
+
+/** BGP sessions from nodes to upstream routers. No route is imported. */
+export interface BgpSettings {
+  /** AS number of the nodes. */
+  readonly asn: number
+  /** Upstream routers; at least one. Every speaker connects to each. */
+  readonly peers: readonly BgpPeer[]
+  /**
+   * Kubernetes label selector for the nodes that are speakers; empty selects the nodes that have
+   * the network's bridge.
+   */
+  readonly nodeSelector: string
+  /** Detects failed sessions with BFD. */
+  readonly bfd: boolean
+  /** The peers are not on a subnet of the speakers. Excludes bfd. */
+  readonly multihop: boolean
 }
 
 /**
@@ -102,6 +127,25 @@ export interface NetworkSpec {
    * each other tenant resolves its VMs in a private search domain.
    */
   readonly shareNames?: boolean
+  /**
+   * VLAN and FLAT: ranges that the upstream router forwards to Keelson's routers, such as
+   * "2001:db8:100::/48". Overlay networks get a /64 from the IPv6 ranges. Floating IPs and load
+   * balancers get their addresses from the IPv4 ranges, if there are any.
+   */
+  readonly routedRanges?: readonly string[]
+  /** VLAN and FLAT: announces the allocated parts of routed_ranges; absent for static routing. */
+  readonly bgp?: BgpSettings
+  /**
+   * GENEVE: external network whose routed ranges provide this network's IPv6 subnet. Without an
+   * IPv6 entry in subnets, a free /64 is added there. An empty text releases the prefix. If the
+   * field is absent, the network keeps the prefix as long as it has that subnet.
+   */
+  readonly ipv6From?: string
+  /**
+   * GENEVE: guests derive their IPv6 address from their MAC address (SLAAC with EUI-64) instead of
+   * using DHCPv6. The IPv6 subnet must be a /64.
+   */
+  readonly slaac?: boolean
 }
 
 /** A network on one node. */
@@ -126,6 +170,16 @@ export interface SubnetUsage {
   readonly usedAddresses: number
 }
 
+/** A node that announces routes by BGP. */
+export interface BgpSpeaker {
+  /** Node. */
+  readonly node: string
+  /** Whether at least one of its sessions is established. */
+  readonly announcing: boolean
+  /** Which sessions are down, and why; empty if all are established. */
+  readonly message: string
+}
+
 /** Observed state of a network. */
 export interface NetworkStatus {
   /** Lifecycle phase of the network. */
@@ -146,6 +200,12 @@ export interface NetworkStatus {
   readonly portCount: number
   /** Addresses in each subnet, in the order of the spec. */
   readonly subnets: readonly SubnetUsage[]
+  /** Usage of each routed range: addresses for IPv4, and /64 prefixes for IPv6. */
+  readonly routedRanges?: readonly SubnetUsage[]
+  /** Nodes that announce the routed ranges, sorted by name. Empty for tenants. */
+  readonly bgpSpeakers?: readonly BgpSpeaker[]
+  /** Whether a BGP password is stored. */
+  readonly hasBgpPassword?: boolean
 }
 
 /** A layer 2 network with the addresses on it. */

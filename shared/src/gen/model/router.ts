@@ -1,16 +1,16 @@
 // Made of keelson/v1/router.proto by `make gen`.
-import { type NetworkPhase } from './network.ts'
+import { type NetworkPhase, type Route } from './network.ts'
 import { type ObjectMeta } from './common.ts'
 
 /** A floating IP: an external address mapped to a VM. */
 export interface FloatingAddress {
   /** VM with an interface in one of the networks. */
   readonly virtualMachine: string
-  /** Address in the external network's subnet; empty allocates one. */
+  /** Address in the external network's subnet or routed ranges; empty allocates one. */
   readonly address: string
 }
 
-/** An IPv4 NAT gateway to an external network. */
+/** A gateway to an external network, with NAT for IPv4 and without for IPv6. */
 export interface RouterExit {
   /** External VLAN or flat network. Its subnet's gateway is the next hop. */
   readonly network: string
@@ -18,6 +18,20 @@ export interface RouterExit {
   readonly keepSources: boolean
   /** Floating IPs, at most 1000. */
   readonly floatingAddresses: readonly FloatingAddress[]
+}
+
+/** A range behind a VM that forwards packets. The VM may also send from this range. */
+export interface StaticRoute {
+  /**
+   * Range, such as "10.30.0.0/16". It must not overlap the router's other routes, or the subnets and
+   * routed ranges of its networks and peers.
+   */
+  readonly destination: string
+  /**
+   * VM with an address of the same IP family in one of the router's networks. The route is removed
+   * when the VM is deleted.
+   */
+  readonly virtualMachine: string
 }
 
 /** Desired state of a router. */
@@ -34,6 +48,8 @@ export interface RouterSpec {
    * routers name each other.
    */
   readonly peers?: readonly string[]
+  /** Static routes through VMs, at most 64. Peers do not learn them. */
+  readonly routes?: readonly StaticRoute[]
 }
 
 /** Observed state of a router. */
@@ -50,6 +66,12 @@ export interface RouterStatus {
   readonly floatingAddresses: readonly FloatingAddress[]
   /** Routers with which peering is established, sorted by name. */
   readonly connectedPeers?: readonly string[]
+  /** External IPv6 address; absent unless one of its networks has a prefix from the external network. */
+  readonly exitIpv6Address?: string
+  /** Routes that the upstream router needs for this router's parts of the routed ranges. */
+  readonly upstreamRoutes?: readonly Route[]
+  /** Whether the external network uses BGP to announce upstream_routes. */
+  readonly usesBgp?: boolean
 }
 
 /**

@@ -52,6 +52,8 @@ export interface TenantResources {
   readonly outsideAddresses?: number
   /** Data of backups in all targets, in bytes before compression and deduplication. */
   readonly backupBytes?: number
+  /** IPv6 /64 prefixes from the routed ranges of external networks. */
+  readonly routedPrefixes?: number
 }
 
 /** Desired state of a tenant. */

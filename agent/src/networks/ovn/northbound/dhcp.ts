@@ -27,7 +27,11 @@ export function dhcpRows({ ports, spec, uid }: Network): readonly Row[] {
       columns: { cidr, options },
     })
     if (isIPv6(stripPrefixLength(cidr)))
-      return row({ server_id: server, ...names('dns_server', dhcp.dnsServers.filter(isIPv6)) })
+      return row({
+        server_id: server,
+        ...(spec.slaac && { dhcpv6_stateless: 'true' }),
+        ...names('dns_server', dhcp.dnsServers.filter(isIPv6)),
+      })
     return [undefined, ...localPrivateDomains(ports)].map((privateDomain) => {
       const searchDomains = searchListOf(dhcp, spec.domain, privateDomain)
       const options = versionFourOptions(subnet, { ...dhcp, searchDomains }, spec)

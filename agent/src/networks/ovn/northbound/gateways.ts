@@ -17,6 +17,7 @@ import {
   stripPrefixLength,
   switchRouterPortRow,
 } from './ports.ts'
+import { gatewayPolicies, rangesBehindGuests, subnetsOf } from './source-filters.ts'
 
 /** The router's and the NAT gateway's end of every transit network. Not visible elsewhere. */
 const ENDS = {
@@ -80,13 +81,11 @@ function remoteExitRow(router: string, { joinKey, node }: NatGatewaySpec): Row {
 }
 
 /** The gateway router, on the gateway node. */
-export function gatewayRows(
-  { interfaces, spec, uid: router }: Router,
-  exit: NatGatewaySpec,
-): readonly Row[] {
+export function gatewayRows(owner: Router, exit: NatGatewaySpec): readonly Row[] {
+  const { interfaces, spec, uid: router } = owner
   const uid = `${router}/exit`
   const [outside, street] = [`${uid}/outside`, `${uid}/street`]
-  const subnets = interfaces.flatMap(({ network }) => network.spec.subnets.map(({ cidr }) => cidr))
+  const subnets = [...subnetsOf(owner), ...rangesBehindGuests(owner)]
   const mtuBytes = Math.min(65_535, ...interfaces.map(({ network }) => network.spec.mtuBytes))
   const ports = [
     // Senders of larger packets get an ICMP error instead of timing out.
@@ -102,6 +101,7 @@ export function gatewayRows(
     ...subnets.flatMap((subnet) => routeRows(uid, subnet, addressesOf('inner'))),
   ]
   const nat = natRows(uid, exit, subnets)
+  const policies = gatewayPolicies(owner, exit, outside)
   const options = {
     chassis: chassisOf(exit.node),
     mac_binding_age_threshold: String(MAC_AGE_SECONDS),
@@ -110,7 +110,8 @@ export function gatewayRows(
     ports: marksOf(ports),
     static_routes: marksOf(routes),
     nat: marksOf(nat),
-    load_balancer: balancerRowTags({ spec }, ({ network }) => network === ''),
+    policies: marksOf(policies),
+    load_balancer: balancerRowTags({ spec }, (one) => one.network === '' || one.isPublic === true),
   }
   return [
     { table: 'Logical_Router', uid, columns: { name: uid, options }, links },
@@ -124,6 +125,7 @@ export function gatewayRows(
     ...doors,
     ...routes,
     ...nat,
+    ...policies,
   ]
 }
 

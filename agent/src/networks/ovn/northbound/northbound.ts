@@ -14,6 +14,7 @@ import { isolationRows } from './isolation.ts'
 import { balancerRowTags } from './load-balancers.ts'
 import { metadataRows } from './metadata.ts'
 import { localnetPortRow, marksOf } from './ports.ts'
+import { publicIpv6Rows } from './public-ipv6.ts'
 import { routerRows, switchRouterPortRows } from './routers.ts'
 import { securityGroupRows } from './security-groups.ts'
 import { sshRelayGroupRows, sshRelayRow } from './ssh-relay.ts'
@@ -48,6 +49,7 @@ export const NORTHBOUND_COLUMNS = {
     'ports',
     'static_routes',
     'nat',
+    'policies',
     'load_balancer',
     'options',
     'external_ids',
@@ -62,6 +64,7 @@ export const NORTHBOUND_COLUMNS = {
     'external_ids',
   ],
   Logical_Router_Static_Route: ['ip_prefix', 'nexthop', 'output_port', 'external_ids'],
+  Logical_Router_Policy: ['priority', 'match', 'action', 'external_ids'],
   Load_Balancer: [
     'name',
     'protocol',
@@ -119,8 +122,9 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
   const ports = network.ports.filter(
     (port) => port.isOurs || (physical === undefined && port.spec.tunnelAddress !== ''),
   )
+  const router = routerOf(uid, routers)
   const inside = [
-    ...ports.map((port) => portRow(network, port)),
+    ...ports.map((port) => portRow(network, port, router)),
     ...switchRouterPortRows(uid, routers),
     ...metadataRows(network),
     sshRelayRow(network),
@@ -132,10 +136,10 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
   }
   const names = dnsRows(network)
   const limits = bandwidthRows(network)
-  const near = nearRouters(uid, routers)
+  const near = router ? [router, ...router.peers] : []
   const links = {
     ports: [...marksOf(inside), ...(names.length > 0 ? [dnsPortTag(uid)] : [])],
-    load_balancer: near.flatMap((router) => balancerRowTags(router)),
+    load_balancer: near.flatMap((one) => balancerRowTags(one)),
     qos_rules: marksOf(limits),
     dns_records: nearNames(network, near),
   }
@@ -152,15 +156,12 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
     ...limits,
     ...dhcpRows(network),
     ...(isolatePorts ? isolationRows(network) : []),
+    ...publicIpv6Rows(network, router),
   ]
 }
 
-/** The router of a network, and those whose networks it reaches by that. */
-function nearRouters(uid: string, routers: readonly Router[]): readonly Omit<Router, 'peers'>[] {
-  const own = routers.find(({ interfaces }) =>
-    interfaces.some(({ network }) => network.uid === uid),
-  )
-  return own ? [own, ...own.peers] : []
+function routerOf(uid: string, routers: readonly Router[]): Router | undefined {
+  return routers.find(({ interfaces }) => interfaces.some(({ network }) => network.uid === uid))
 }
 
 /** Guests find by name whom they can reach. */
@@ -171,12 +172,20 @@ function nearNames(network: Network, near: readonly Omit<Router, 'peers'>[]): re
   )
 }
 
-function portRow(network: Network, { isOurs, spec, uid }: Port): Row {
+function portRow(network: Network, { isOurs, spec, uid }: Port, router: Router | undefined): Row {
   const { addresses, key, macAddress, node } = spec
   const { allowSpoofing, isolatePorts } = network.spec
   const own = [macAddress, ...addresses].join(' ')
+  // Port security limits destinations as well as sources.
+  const forwarded = (router?.spec.routes ?? [])
+    .filter(({ nextHop }) => addresses.includes(nextHop))
+    .map(({ destination }) => destination)
   // Who is kept from the others is known by its MAC address.
-  const security = allowSpoofing ? (isolatePorts ? [macAddress] : []) : [own]
+  const security = allowSpoofing
+    ? isolatePorts
+      ? [macAddress]
+      : []
+    : [[own, ...forwarded].join(' ')]
   const isAnybody = security.length === 0
   return {
     table: 'Logical_Switch_Port',

@@ -1,11 +1,13 @@
 /** Builds the OVN northbound rows of distributed routers: each node routes for its own guests. */
 
+import type { NetworkSpec } from '@keelson/shared/node-items'
 import type { Router, RouterInterface } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
 import { gatewayRoutes, gatewayRows, transitNetworkRows, transitPortRow } from './gateways.ts'
 import { balancedAddresses, balancerRows } from './load-balancers.ts'
 import { peerRows } from './peering.ts'
-import { marksOf, routerPortRow, switchRouterPortRow } from './ports.ts'
+import { marksOf, routeRows, routerPortRow, switchRouterPortRow } from './ports.ts'
+import { peeringPolicies } from './source-filters.ts'
 
 /** The longest that a running guest waits to learn of a new IPv6 router. */
 const ADVERTISEMENT_SECONDS = 15
@@ -20,17 +22,22 @@ export function routerRows(router: Router, node: string): readonly Row[] {
     ...(exit ? [transitPortRow(uid, exit, 'inner')] : []),
     ...links.ports,
   ]
-  const routes = [...(exit ? gatewayRoutes(uid) : []), ...links.routes]
+  const throughGuests = (spec.routes ?? []).flatMap(({ destination, nextHop }) =>
+    routeRows(uid, destination, [nextHop]),
+  )
+  const routes = [...(exit ? gatewayRoutes(uid) : []), ...links.routes, ...throughGuests]
+  const policies = peeringPolicies(router)
   const columns = { name: uid, options: { 'requested-tnl-key': String(key) } }
   return [
     {
       table: 'Logical_Router',
       uid,
       columns,
-      links: { ports: marksOf(ports), static_routes: marksOf(routes) },
+      links: { ports: marksOf(ports), static_routes: marksOf(routes), policies: marksOf(policies) },
     },
     ...ports,
     ...routes,
+    ...policies,
     ...balancerRows(router),
     ...(exit ? transitNetworkRows(uid, exit, node) : []),
     ...(exit?.node === node ? gatewayRows(router, exit) : []),
@@ -52,9 +59,9 @@ export function switchRouterPortRows(uid: string, routers: readonly Router[]): r
 function interfaceRow(router: Router, { network, spec }: RouterInterface): Row {
   const { macAddress } = spec
   const addresses = [...spec.addresses, ...balancedAddresses(router, network.uid)]
-  // Guests learn their IPv6 default route only from these advertisements. SLAAC stays off.
+  // Guests learn their IPv6 default route only from these advertisements.
   const ipv6_ra_configs = {
-    address_mode: 'dhcpv6_stateful',
+    address_mode: addressMode(network.spec),
     mtu: String(network.spec.mtuBytes),
     // Guests solicit only when their link comes up, and drop the route after 18 hours.
     send_periodic: 'true',
@@ -63,6 +70,13 @@ function interfaceRow(router: Router, { network, spec }: RouterInterface): Row {
   const hasVersionSix = addresses.some((address) => address.includes(':'))
   const name = nameOf(router.uid, network.uid)
   return routerPortRow(name, macAddress, addresses, hasVersionSix ? { ipv6_ra_configs } : {})
+}
+
+function addressMode({ slaac, subnets }: NetworkSpec): string {
+  if (!slaac) return 'dhcpv6_stateful'
+
+  const hasDhcp = subnets.some(({ cidr, dhcp }) => dhcp && cidr.includes(':'))
+  return hasDhcp ? 'dhcpv6_stateless' : 'slaac'
 }
 
 function nameOf(router: string, network: string): string {

@@ -67,13 +67,18 @@ export interface TestNodes {
   stop(): Promise<void>
 }
 
-/** Creates nodes h1, h2, … with Open vSwitch, but no agent yet. */
-export async function createTestNodes(count: number): Promise<TestNodes> {
+/** Creates nodes with Open vSwitch, but no agent yet. Without `names` they are h1, h2, … */
+export async function createTestNodes(
+  count: number,
+  names: readonly string[] = [],
+): Promise<TestNodes> {
   const wire = await createNamespace()
   await wire.run('ip', 'link', 'add', 'wire', 'mtu', '1600', 'type', 'bridge')
   await wire.run('ip', 'link', 'set', 'wire', 'up')
   const numbers = Array.from({ length: count }, (_, index) => index + 1)
-  const hosts = await Promise.all(numbers.map((number) => createVmTestNode(number, wire)))
+  const hosts = await Promise.all(
+    numbers.map((number) => createVmTestNode(number, names[number - 1] ?? `h${number}`, wire)),
+  )
   return {
     hosts,
     async want(itemsOf) {
@@ -87,10 +92,9 @@ export async function createTestNodes(count: number): Promise<TestNodes> {
   }
 }
 
-async function createVmTestNode(number: number, wire: Namespace): Promise<TestNode> {
+async function createVmTestNode(number: number, node: string, wire: Namespace): Promise<TestNode> {
   const vswitch = await createTestSwitch()
   const directory = mkdtempSync(join(tmpdir(), 'keelson-networks-'))
-  const node = `h${number}`
   const tunnelAddress = `10.77.0.${number}`
   const agentNode: TestAgentConfig = {
     node,

@@ -27,6 +27,7 @@ const OWN_KEYS: ReadonlySet<string> = new Set([
   'snapshots',
   'networks',
   'outsideAddresses',
+  'routedPrefixes',
 ])
 
 /**

@@ -197,6 +197,7 @@ const NAMES: Readonly<Record<string, string>> = {
   backupBytes: 'backups',
   virtualMachines: 'machines',
   outsideAddresses: 'external addresses',
+  routedPrefixes: 'routed prefixes',
 }
 
 /** What a key stands for, for people. */

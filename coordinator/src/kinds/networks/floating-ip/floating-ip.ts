@@ -11,8 +11,8 @@ import {
   requireFound,
 } from '../../common/lookup.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
+import { takePublicAddress } from '../network/external-addresses.ts'
 import { removeRouterEntries, routersOfVm } from '../network/floating-ips.ts'
-import { chooseAddress } from '../network/port-allocation.ts'
 import { mayUseNetwork } from '../network/records.ts'
 import { externalSubnet } from '../network/routing.ts'
 
@@ -110,14 +110,9 @@ function allocate(
     refusePrecondition(
       `network "${name}" is an overlay network; a floating IP needs a VLAN or flat network`,
     )
-  const subnet = externalSubnet(network)
-  if (!subnet) refusePrecondition(`network "${name}" has no IPv4 subnet with a gateway`)
-  const address = chooseAddress(network, subnet, draft.state.plugged.of(name).addresses, wish)
-  if (wish === '') {
-    const addresses = { ...network.last.addresses, [subnet.cidr]: address }
-    draft.put('network', name, { ...network, last: { ...network.last, addresses } })
-  }
-  return address
+  if (!externalSubnet(network))
+    refusePrecondition(`network "${name}" has no IPv4 subnet with a gateway`)
+  return takePublicAddress(draft, name, draft.state.plugged.of(name).addresses, wish)
 }
 
 /** With two floating IPs in one network, the source of the VM's traffic would be undefined. */

@@ -5,11 +5,12 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
+import { takePublicAddress, takeSubnetAddress } from '../network/external-addresses.ts'
 import { allocateHealthCheckAddresses } from '../network/health-checks.ts'
-import { chooseAddress } from '../network/port-allocation.ts'
 import type { RouterRecord } from '../network/records.ts'
+import { routedPrefixOf } from '../network/routed-ranges.ts'
 import { externalSubnet } from '../network/routing.ts'
-import { parseCidrRange, parseIpAddress } from '../network/subnets.ts'
+import { contains, parseCidrRange, parseIpAddress } from '../network/subnets.ts'
 
 /** Creates a load balancer, with an address of its own. */
 export function decideCreateBalancer(
@@ -21,9 +22,9 @@ export function decideCreateBalancer(
   if (isRepeatedCreate('load-balancer', state.table('loadBalancer').get(name), spec, tenant))
     return draft.decision({ name })
   const router = routerFor(state, tenant, spec)
-  const place = placeOf(router, spec)
+  const place = placeOf(state, router, spec)
   const meta = newMeta(name, labels, stamp, command)
-  const address = takeAddress(draft, place, spec.address)
+  const address = takeAddress(draft, place, spec)
   if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
   draft.put('loadBalancer', name, { meta, spec, place, status: { address, machines: [] } })
   const subject = `load-balancer/${name}`
@@ -47,7 +48,7 @@ export function decideUpdateBalancer(
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
   const isSame = spec.address === '' || spec.address === before.status.address
-  const address = isSame ? before.status.address : takeAddress(draft, before.place, spec.address)
+  const address = isSame ? before.status.address : takeAddress(draft, before.place, spec)
   if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   draft.put('loadBalancer', name, { ...before, meta, spec, status: { address, machines: [] } })
@@ -81,29 +82,51 @@ function routerFor(state: StateView, tenant: string, { router }: LoadBalancerSpe
 }
 
 /** The network that the address is in. */
-function placeOf({ meta, spec }: RouterRecord, { network }: LoadBalancerSpec): string {
+function placeOf(state: StateView, router: RouterRecord, balancer: LoadBalancerSpec): string {
+  const { meta, spec } = router
+  const { address, ipv6, network } = balancer
   if (network !== '' && !spec.networks.includes(network))
     return refusePrecondition(`network "${network}" is not attached to router "${meta.name}"`)
   if (network === '' && !spec.exit)
     return refusePrecondition(
       `router "${meta.name}" has no external network; specify one of its networks for the virtual IP`,
     )
-  return network || spec.exit!.network
+  if (network !== '') return network
+
+  return ipv6 || address.includes(':') ? routedPlace(state, router, address) : spec.exit!.network
 }
 
-function takeAddress(draft: Draft, place: string, wish: string): string {
+/** The router's network whose routed prefix has the address, or the first that has a prefix. */
+function routedPlace(state: StateView, { meta, spec }: RouterRecord, address: string): string {
+  const wish = parseIpAddress(address)
+  const place = spec.networks.find((name) => {
+    const network = state.table('network').get(name)!.spec
+    if (network.ipv6From !== spec.exit?.network) return false
+    return !wish || contains(parseCidrRange(routedPrefixOf(network)!)!, wish)
+  })
+  if (place !== undefined) return place
+
+  return refusePrecondition(
+    `no network of router "${meta.name}" has a routed IPv6 prefix${wish ? ` with ${address}` : ''}`,
+    `give one a prefix with --ipv6-from ${spec.exit?.network}`,
+  )
+}
+
+function takeAddress(draft: Draft, place: string, spec: LoadBalancerSpec): string {
   const network = draft.get('network', place)!
-  const family = parseIpAddress(wish)?.family
-  const isOutside = network.spec.kind !== 'Geneve'
-  const subnet = isOutside
-    ? externalSubnet(network)
-    : network.spec.subnets.find(({ cidr }) => !family || parseCidrRange(cidr)!.family === family)
-  if (!subnet) return refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
   const taken = draft.state.plugged.of(place).addresses
-  const address = chooseAddress(network, subnet, taken, wish)
-  if (wish === '') {
-    const addresses = { ...network.last.addresses, [subnet.cidr]: address }
-    draft.put('network', place, { ...network, last: { ...network.last, addresses } })
+  const wish = spec.address
+  if (network.spec.kind !== 'Geneve') {
+    if (!externalSubnet(network))
+      refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
+    return takePublicAddress(draft, place, taken, wish)
   }
-  return address
+
+  // Of an internal network, only the routed prefix is reachable from outside.
+  const family = spec.ipv6 || spec.network === '' ? 6 : parseIpAddress(wish)?.family
+  const subnet = network.spec.subnets.find(
+    ({ cidr }) => !family || parseCidrRange(cidr)!.family === family,
+  )
+  if (!subnet) return refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
+  return takeSubnetAddress(draft, place, subnet, taken, wish)
 }

@@ -31,12 +31,14 @@ export const loadBalancers = defineResource({
 })
 
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
-export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec {
+export function admitLoadBalancerSpec({ ipv6, ...spec }: LoadBalancerSpec): LoadBalancerSpec {
   const { address, machineSelector, network, ports, router } = spec
   withFieldPath('spec.router', () => checkScopedName('router', router))
   if (network !== '') withFieldPath('spec.network', () => checkScopedName('network', network))
   if (address !== '' && !parseIpAddress(address))
     refuseField('spec.address', `"${address.slice(0, 80)}" is not an IP address`)
+  if (ipv6 && parseIpAddress(address)?.family === 4)
+    refuseField('spec.address', `${address} is not an IPv6 address`)
   withFieldPath('spec.machine_selector', () => parseSelector(machineSelector))
   if (ports.length === 0) refuseField('spec.ports', 'needs at least one port')
   const seen = new Set<string>()
@@ -53,6 +55,7 @@ export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec 
   }
   return {
     ...spec,
+    ...(ipv6 && { ipv6 }),
     address: address && canonicalIpAddress(address),
     ports: ports.map((one) => ({ ...one, targetPort: one.targetPort || one.port })),
   }

@@ -4,6 +4,8 @@ import { isIP } from 'node:net'
 import type { DhcpOptions, NetworkSpec, Subnet } from '@keelson/shared/model'
 import { checkName, parseSelector } from '@keelson/shared/model'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
+import { admitRange } from './admit-range.ts'
+import { admitRouting } from './admit-routing.ts'
 import { INTEGRATION_BRIDGE } from './records.ts'
 import {
   assignableRanges,
@@ -23,19 +25,6 @@ const DOMAIN = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/i
 export const BRIDGE_NAME = /^(?!\.{1,2}$)[\w.-]{1,15}$/
 /** The range that agents accept. */
 const LEASE_RANGE = { least: 60, most: 2 ** 31 } as const
-/** Ranges whose addresses cannot be assigned to VMs. */
-const RESERVED = Object.entries({
-  '0.0.0.0/8': 'unspecified addresses',
-  '127.0.0.0/8': 'loopback',
-  '169.254.169.254/32': 'the metadata service',
-  '169.254.253.0/30': 'links between routers',
-  '169.254.254.0/30': 'links between routers',
-  '224.0.0.0/4': 'multicast',
-  '::/80': 'loopback and IPv4-mapped addresses',
-  'fd6b:6565:6c73::/63': 'links between routers',
-  'fe80::/10': 'link-local addresses',
-  'ff00::/8': 'multicast',
-}).map(([cidr, purpose]) => ({ cidr, purpose, range: parseCidrRange(cidr)! }))
 
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
@@ -83,7 +72,12 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   if (new Set(families).size !== families.length)
     refuseField('spec.subnets', 'at most one IPv4 and one IPv6 subnet are allowed')
   // Absent unless requested, as in records from older versions.
-  const { domain = '', metadata, shareNames, ...others } = spec
+  const {
+    domain = '',
+    metadata,
+    shareNames,
+    ...others
+  } = admitRouting({ ...spec, subnets: admitted })
   const rest = { ...others, ...(metadata && { metadata }), ...(shareNames && { shareNames }) }
   if (domain === '') return { ...rest, subnets: admitted }
   if (!DOMAIN.test(domain))
@@ -93,22 +87,11 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
 
 function admitSubnet(subnet: Subnet, path: string): Subnet {
   const { cidr, dhcp, excludedRanges, gateway } = subnet
-  const whole = parseCidrRange(cidr)
-  if (!whole)
-    return refuseField(
-      `${path}.cidr`,
-      `"${cidr.slice(0, 80)}" is not a CIDR such as "10.20.0.0/24"${nearest(cidr)}`,
-    )
+  const whole = admitRange(cidr, `${path}.cidr`).range
   if (countAddresses([whole]) < 4n)
     refuseField(
       `${path}.cidr`,
       `${cidr} is too small: a subnet needs addresses for at least two VMs`,
-    )
-  const reserved = RESERVED.find(({ range }) => overlaps(range, whole))
-  if (reserved)
-    refuseField(
-      `${path}.cidr`,
-      `${cidr} overlaps ${reserved.cidr}, which is reserved for ${reserved.purpose}`,
     )
   const isInside = (one: string) => {
     const range = parseIpRange(one)
@@ -136,16 +119,6 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
   if (assignableRanges(admitted).length === 0)
     refuseField(path, `no address in ${cidr} is left for VMs`)
   return dhcp ? { ...admitted, dhcp: admitDhcp(dhcp, whole.family, `${path}.dhcp`) } : admitted
-}
-
-/** Suggests the network address when the user gives a host address. */
-function nearest(cidr: string): string {
-  const [address = '', length = ''] = cidr.split('/')
-  const known = parseIpAddress(address)
-  const bits = known?.family === 4 ? 32 : 128
-  if (!known || !/^\d{1,3}$/.test(length) || Number(length) > bits) return ''
-  const size = 1n << BigInt(bits - Number(length))
-  return `; did you mean "${formatIpAddress(known.family, known.first - (known.first % size))}/${length}"?`
 }
 
 function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions {

@@ -6,7 +6,9 @@ import type { NetworkSpec } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { mayUseNetwork, type NetworkRecord, type RouterRecord } from './records.ts'
+import { networksWithPrefixFrom } from './routed-ranges.ts'
 import { externalSubnet } from './routing.ts'
+import { checkStaticRoutes } from './static-routes.ts'
 import { overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
 
 /** A draft, or the stored records. */
@@ -43,6 +45,33 @@ export function checkRouterNetworks(
     for (const other of subnets.slice(index + 1))
       if (overlaps(one.range, other.range))
         refusePrecondition(`${one.cidr} of "${one.name}" overlaps ${other.cidr} of "${other.name}"`)
+
+  const routedRanges = (external?.spec.routedRanges ?? []).map((cidr) => ({
+    cidr,
+    name: external!.meta.name,
+    range: parseCidrRange(cidr)!,
+  }))
+
+  // Only an allocated prefix may lie in a routed range. Any other could be another tenant's.
+  for (const { cidr, name, range } of subnets) {
+    const isAllocated =
+      range.family === 6 && get('network', name)!.spec.ipv6From === spec.exit?.network
+    const routed = routedRanges.find((one) => overlaps(one.range, range))
+    if (routed && !isAllocated)
+      refusePrecondition(
+        `${cidr} of "${name}" overlaps the routed range ${routed.cidr} of "${routed.name}"`,
+      )
+  }
+
+  // The VM may send from the destination, and so could pose as any address in it.
+  for (const { destination } of spec.routes ?? []) {
+    const range = parseCidrRange(destination)!
+    const other = [...subnets, ...routedRanges].find((one) => overlaps(one.range, range))
+    if (other)
+      refusePrecondition(
+        `the route to ${destination} of router "${meta.name}" overlaps ${other.cidr} of network "${other.name}"`,
+      )
+  }
 }
 
 /** FAILED_PRECONDITION if a floating IP, or that of the VM `only`, has nothing to forward to. */
@@ -79,7 +108,9 @@ export function checkDependents(draft: Draft, before: NetworkRecord): void {
     tenants.add(meta.tenant ?? '')
     checkRouterNetworks(draft, router)
     if (isInternal) checkFloatingIps(draft, router)
+    if (isInternal) checkStaticRoutes(draft, router)
   }
+  for (const { meta } of networksWithPrefixFrom(state, name)) tenants.add(meta.tenant ?? '')
   for (const { meta, spec } of state.table('floatingIp').values()) {
     if (spec.network !== name) continue
     tenants.add(meta.tenant ?? '')
@@ -92,6 +123,6 @@ export function checkDependents(draft: Draft, before: NetworkRecord): void {
   if (excluded !== undefined)
     refuseOccupied(
       `network "${name}" must stay shared while tenant "${excluded}" uses it`,
-      "disconnect the tenant's VMs and routers, and delete its floating IPs first",
+      "disconnect the tenant's VMs and routers, and delete its floating IPs and routed networks first",
     )
 }

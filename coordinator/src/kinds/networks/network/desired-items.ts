@@ -126,6 +126,8 @@ export function networkItem(
     domain,
     sharesSwitch: labels[SWITCH_LABEL] === SHARED_SWITCH || undefined,
     hasMetadata: metadata || undefined,
+    isPublic: spec.ipv6From !== undefined || undefined,
+    slaac: spec.slaac,
   }
   return { kind: 'network', uid: meta.uid, intent: 'Present', spec: wanted }
 }

@@ -1,11 +1,12 @@
 /**
- * Releases the floating IPs of a deleted VM, and refuses to remove an interface that one forwards
- * to.
+ * Releases the floating IPs and static routes of a deleted VM, and refuses to remove an interface
+ * that one forwards to.
  */
 import type { FloatingAddress, FloatingIp, VirtualMachine } from '@keelson/shared/model'
 import { createGrouping, type Draft, type StateView } from '../../../state/index.ts'
 import { checkFloatingIps } from './dependents.ts'
 import type { RouterRecord } from './records.ts'
+import { checkStaticRoutes, removeRoutesThrough } from './static-routes.ts'
 
 /** The routers of a VM's networks. */
 export function routersOfVm(draft: Draft, { status }: VirtualMachine): readonly RouterRecord[] {
@@ -13,9 +14,12 @@ export function routersOfVm(draft: Draft, { status }: VirtualMachine): readonly 
   return [...new Set(names)].flatMap((name) => draft.get('router', name) ?? [])
 }
 
-/** FAILED_PRECONDITION if the VM in the draft has lost an interface that a floating IP needs. */
+/** FAILED_PRECONDITION if the VM in the draft has lost an interface that a floating IP or a route needs. */
 export function requireFloatingIpInterfaces(draft: Draft, before: VirtualMachine): void {
-  for (const router of routersOfVm(draft, before)) checkFloatingIps(draft, router, before.meta.name)
+  for (const router of routersOfVm(draft, before)) {
+    checkFloatingIps(draft, router, before.meta.name)
+    checkStaticRoutes(draft, router, before.meta.name)
+  }
 }
 
 /** Removes a VM's floating IPs from a router's own list. */
@@ -33,8 +37,8 @@ export function removeRouterEntries(draft: Draft, router: RouterRecord, vm: stri
 }
 
 /**
- * Takes the floating IPs from a deleted VM, so that the next VM of its name is not exposed.
- * Reserved ones stay with their owner.
+ * Takes the floating IPs and routes from a deleted VM, so that the next VM of its name is not
+ * exposed. Reserved floating IPs stay with their owner.
  */
 export function releaseFloatingIps(draft: Draft, vm: VirtualMachine): void {
   const { name } = vm.meta
@@ -45,6 +49,7 @@ export function releaseFloatingIps(draft: Draft, vm: VirtualMachine): void {
     const message = `${released.map(({ address }) => address).join(', ')}: VM ${name} was deleted`
     draft.event('Normal', 'FloatingIpReleased', `router/${router.meta.name}`, message)
   }
+  for (const { meta } of routersOfVm(draft, vm)) removeRoutesThrough(draft, meta.name, vm)
   for (const { meta, spec, status } of reservedIpsOf(draft.state, name)) {
     draft.put('floatingIp', meta.name, {
       meta: { ...meta, generation: meta.generation + 1 },

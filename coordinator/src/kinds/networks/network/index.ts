@@ -6,6 +6,7 @@
 import type { NetworkSpec } from '@keelson/shared/model'
 import type { OwnedCreateFields } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
+import { decideAddIpv6Addresses } from './added-addresses.ts'
 import { decideCreateNetwork, decideDeleteNetwork, decideUpdateNetwork } from './network.ts'
 import { onNodes } from './on-nodes.ts'
 import { networks } from './resource.ts'
@@ -27,6 +28,7 @@ declare module '../../common/command.ts' {
       readonly expectedResourceVersion: number
     }
     readonly DeleteNetwork: { readonly name: string }
+    readonly AddIpv6Addresses: { readonly vms: readonly string[] }
   }
 }
 
@@ -39,5 +41,6 @@ export const network = defineKind({
     CreateNetwork: decideCreateNetwork,
     UpdateNetwork: decideUpdateNetwork,
     DeleteNetwork: decideDeleteNetwork,
+    AddIpv6Addresses: decideAddIpv6Addresses,
   },
 })

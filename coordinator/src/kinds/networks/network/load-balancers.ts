@@ -85,8 +85,18 @@ export function desiredLoadBalancers(
         const isAsked = (end: string) => spec.unchecked || !silent.has(end)
         return { protocol, port, targets: targets.filter(isAsked) }
       })
-      const network = state.table('network').get(spec.network)?.meta.uid ?? ''
+      // An external IPv6 address is in the routed prefix of an internal network.
+      const isPublic = (spec.network === '' && status.address.includes(':')) || undefined
+      const network =
+        state.table('network').get(isPublic ? balancer.place : spec.network)?.meta.uid ?? ''
       const isChecked = !spec.unchecked
-      return { uid: balancer.meta.uid, address: status.address, network, isChecked, ports }
+      return {
+        uid: balancer.meta.uid,
+        address: status.address,
+        network,
+        isChecked,
+        ports,
+        isPublic,
+      }
     })
 }

@@ -14,11 +14,22 @@ import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../com
 import { refuseOccupied } from '../../common/refuse.ts'
 import { finishNetworkDeletion } from './deletion.ts'
 import { checkDependents } from './dependents.ts'
+import { updateGatewayIpv6 } from './external-addresses.ts'
 import { allocateHealthCheckAddresses } from './health-checks.ts'
 import { checkMappings, checkMtu, checkSegment } from './physical.ts'
 import { ETHERNET_MTU, isInSharingScope, type NetworkRecord } from './records.ts'
+import { claimPrefix, withStoredPrefix } from './routed-prefix.ts'
+import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
+import { checkExternalRouting, requireRoutingAgents } from './routing-checks.ts'
 import { refuseOverlappingSubnets } from './subnet-overlap.ts'
-import { assignableRanges, overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
+import {
+  assignableRanges,
+  ipv6SubnetOf,
+  overlaps,
+  parseCidrRange,
+  parseIpAddress,
+  slaacAddress,
+} from './subnets.ts'
 import { allocateTunnelKeys, lowestFreeKeys } from './tunnel-keys.ts'
 
 const LAST_VLAN = 4_094
@@ -32,11 +43,15 @@ export function decideCreateNetwork(
   state: StateView,
   command: CommandOf<'CreateNetwork'>,
 ): Decision {
-  const { labels, name, spec, stamp, tenant = '' } = command
+  const { labels, name, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('network', state.table('network').get(name), spec, tenant))
+  const existing = state.table('network').get(name)
+  if (isRepeatedCreate('network', existing, withStoredPrefix(command.spec, existing?.spec), tenant))
     return draft.decision({ name })
+
   refuseUsedName(state, name)
+  checkAgents(state, command.spec)
+  const spec = claimPrefix(draft, { name, tenant }, command.spec)
   refuseOverlaps(state, name, spec, tenant)
   const [key = 0] = allocateTunnelKeys(state, 1, spec.vni)
   const vlanId = spec.kind === 'Vlan' ? vlanFor(state, spec) : 0
@@ -61,9 +76,17 @@ export function decideCreateNetwork(
     last: { portKey: 0, addresses: {} },
   })
   checkSegment(state, draft.get('network', name)!)
+  checkExternalRouting(state, draft.get('network', name)!)
   const where = isTunnel ? `segment ${key}` : `${spec.physicalNetwork}, VLAN ${vlanId || 'none'}`
   draft.event('Normal', 'NetworkCreated', `network/${name}`, where)
   return draft.decision({ name })
+}
+
+/** Older agents would leave routed addresses unfiltered, and would not advertise SLAAC. */
+function checkAgents(state: StateView, spec: NetworkSpec, before?: NetworkSpec): void {
+  if (spec.routedRanges && !before?.routedRanges) requireRoutingAgents(state, 'routed ranges')
+  if (spec.ipv6From && !before?.ipv6From) requireRoutingAgents(state, 'routed IPv6')
+  if (spec.slaac && !before?.slaac) requireRoutingAgents(state, 'SLAAC')
 }
 
 function mtuOf(state: StateView, { kind, mtuBytes }: NetworkSpec): number {
@@ -86,8 +109,12 @@ export function decideUpdateNetwork(
   const labels: Record<string, string> = { ...before.meta.labels, ...setLabels }
   for (const key of removeLabels) delete labels[key]
   checkLabels(labels)
-  const spec = command.spec ?? before.spec
-  const changed = !sameData(spec, before.spec)
+
+  const asked = withStoredPrefix(command.spec ?? before.spec, before.spec)
+  const changed = !sameData(asked, before.spec)
+  checkAgents(state, asked, before.spec)
+  const owner = { name, tenant: before.meta.tenant ?? '' }
+  const spec = changed ? claimPrefix(draft, owner, asked) : asked
   if (changed) checkChange(state, before, spec)
   const generation = before.meta.generation + (changed ? 1 : 0)
   const mtuBytes =
@@ -105,11 +132,13 @@ function followChange(draft: Draft, before: NetworkRecord): void {
   const { state } = draft
   const network = draft.get('network', before.meta.name)!
   checkSegment(state, network)
+  checkExternalRouting(state, network)
   checkMappings(state, before, network.spec)
   checkMtu(state, network)
   checkDependents(draft, before)
   const { router } = state.plugged.of(before.meta.name)
   if (router !== '') refuseOverlappingSubnets(draft, router)
+  if (router !== '') updateGatewayIpv6(draft, router)
   if (draft.get('router', router)?.probes) allocateHealthCheckAddresses(draft, router)
 }
 
@@ -129,6 +158,14 @@ export function decideDeleteNetwork(
       `network "${name}" has ${plural(reserved.length, 'floating IP')}`,
       `delete them first: ${reserved.sort().slice(0, 20).join(', ')}`,
     )
+
+  const routed = networksWithPrefixFrom(state, name).map(({ meta }) => meta.name)
+  if (routed.length > 0)
+    refuseOccupied(
+      `network "${name}" provides the IPv6 prefix of ${plural(routed.length, 'network')}`,
+      `delete them first: ${routed.sort().slice(0, 20).join(', ')}`,
+    )
+
   const { addresses, ports, router } = state.plugged.of(name)
   if (router !== '' || (ports.size === 0 && addresses.size > 0))
     throw new KeelsonError(
@@ -148,6 +185,7 @@ export function decideDeleteNetwork(
     )
   const meta = { ...network.meta, deletionRequestedAt: stamp.now }
   draft.put('network', name, { ...network, meta, status: { ...network.status, phase: 'Deleting' } })
+  if (draft.get('networkSecret', name)) draft.remove('networkSecret', name)
   draft.event('Normal', 'NetworkDeleting', `network/${name}`, 'deletion requested')
   finishNetworkDeletion(draft, { kind: 'network', name })
   return draft.decision({ name })
@@ -224,7 +262,10 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
   const ports = [...plugged.values()]
   const families = (one: NetworkSpec) =>
     one.subnets.map(({ cidr }) => parseCidrRange(cidr)!.family).sort()
-  if (ports.length > 0 && !sameData(families(spec), families(before.spec)))
+  // Only a routed prefix may be added: its filter keeps the VMs as closed as they were.
+  const gainsPrefix = spec.ipv6From !== undefined && !ipv6SubnetOf(before.spec)
+  const expected = gainsPrefix ? [...families(before.spec), 6] : families(before.spec)
+  if (ports.length > 0 && !sameData(families(spec), expected))
     refuse(
       `the IP families of its subnets cannot change while ${ports.length} ports have addresses`,
     )
@@ -235,10 +276,18 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
     refuse(
       `VM ${stranded.machine} uses ${stranded.ipAddresses.join(', ')}, which would be outside the allocation range`,
     )
-  const lost = [...addresses].find((one) => isLost(one))
+  const lost = [...addresses].find((one) => isLost(one) && !isInRoutedRange(spec, one))
   if (lost !== undefined)
     refuse(
       `a floating IP, router or load balancer uses ${lost}, which would be outside the allocation range`,
     )
+
+  const slaacPrefix = spec.slaac && ipv6SubnetOf(spec)?.cidr
+  for (const { ipAddresses, macAddress, machine } of ports) {
+    const own = ipAddresses.find((one) => one.includes(':'))
+    if (slaacPrefix && own && own !== slaacAddress(slaacPrefix, macAddress))
+      refuse(`VM ${machine} uses ${own}, which SLAAC would not give it`)
+  }
+
   refuseOverlaps(state, name, spec, tenant)
 }

@@ -15,6 +15,7 @@ import {
   overlaps,
   parseCidrRange,
   parseIpAddress,
+  slaacAddress,
 } from './subnets.ts'
 import { nextPortKey } from './tunnel-keys.ts'
 
@@ -98,9 +99,12 @@ function choosePort(
   const taken = new Set([...known, ...here])
   const addresses = { ...last.addresses }
   const kept = asked.previous?.network === name ? asked.previous : undefined
+  const macAddress = chooseMac(draft, owner, asked, taken)
   const ipAddresses = spec.subnets.map((subnet) => {
     const { family } = parseCidrRange(subnet.cidr)!
-    const wish = asked.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
+    const requested = asked.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
+    const wish =
+      spec.slaac && family === 6 ? slaacWish(name, subnet.cidr, macAddress, requested) : requested
     const own = kept?.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
     if (own !== undefined && canonicalIpAddress(wish ?? own) === own) return own
     const address = chooseAddress(network, subnet, taken, wish)
@@ -114,10 +118,25 @@ function choosePort(
       `network "${name}" has no subnet for ${unmet.join(' and ')}`,
     )
   const portKey = kept?.portKey ?? nextPortKey(name, keys, last.portKey)
-  const macAddress = chooseMac(draft, owner, asked, taken)
   const lastKey = kept ? last.portKey : portKey
   draft.put('network', name, { ...network, last: { portKey: lastKey, addresses } })
   return { macAddress, ipAddresses, portKey, ...(spec.kind !== 'Geneve' && { outside: true }) }
+}
+
+/** With SLAAC the guest computes its address, so it could not use another. */
+function slaacWish(
+  network: string,
+  cidr: string,
+  macAddress: string,
+  requested: string | undefined,
+): string {
+  const address = slaacAddress(cidr, macAddress)
+  if (requested === undefined || canonicalIpAddress(requested) === address) return address
+
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    `network "${network}" uses SLAAC, so ${requested} cannot be chosen; omit the IPv6 address`,
+  )
 }
 
 /**

@@ -3,7 +3,9 @@ import type { Condition, NetworkNode, NetworkSpec, SubnetUsage } from '@keelson/
 import { bridgeTo, reachingNodes } from '../../../placement/index.ts'
 import type { NetworkAllocations, StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
+import { speakerStatuses } from '../bgp/speakers.ts'
 import { INTEGRATION_BRIDGE, type NetworkRecord } from './records.ts'
+import { routedRangeUsage } from './routed-ranges.ts'
 import { nodesNeeding } from './routing.ts'
 import {
   assignableRanges,
@@ -14,7 +16,11 @@ import {
 } from './subnets.ts'
 
 /** The network with its nodes and how much of it is used. */
-export function presentNetwork(state: StateView, network: NetworkRecord): NetworkRecord {
+export function presentNetwork(
+  state: StateView,
+  network: NetworkRecord,
+  isTenant = false,
+): NetworkRecord {
   const { meta, spec, status } = network
   const { ports } = state.plugged.of(meta.name)
   const own = { kind: 'network', name: meta.name } as const
@@ -48,6 +54,8 @@ export function presentNetwork(state: StateView, network: NetworkRecord): Networ
       reachableNodeCount: reachingNodes(state, meta.name).length,
       portCount: ports.size,
       subnets: subnetUsage(state, network),
+      ...(spec.routedRanges && { routedRanges: routedRangeUsage(state, network) }),
+      ...(spec.bgp && !isTenant && { bgpSpeakers: speakerStatuses(state, network) }),
     },
   }
 }

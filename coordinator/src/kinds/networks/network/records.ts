@@ -12,6 +12,8 @@ import {
 declare module '../../../state/records.ts' {
   interface RecordTypes {
     readonly network: NetworkRecord
+    /** By the ID of the network. */
+    readonly networkSecret: { readonly bgpPassword: string }
     readonly router: RouterRecord
     readonly floatingIp: FloatingIp
     readonly loadBalancer: LoadBalancerRecord
@@ -31,7 +33,7 @@ export interface NetworkRecord extends Network {
   /** Given out last: numbers and addresses that come back rest until all others were used. */
   readonly last: {
     readonly portKey: number
-    /** By the cidr of the subnet. */
+    /** By the cidr of the subnet, and as "routed-4" and "routed-6" for the routed ranges. */
     readonly addresses: Readonly<Record<string, string>>
   }
 }

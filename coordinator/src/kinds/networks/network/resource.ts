@@ -12,5 +12,5 @@ export const networks = defineResource({
   convergence: networkCheck,
   selects: selectByTenant,
   derived: ['status'],
-  present: (network, { state }) => presentNetwork(state, network),
+  present: (network, { isTenant, state }) => presentNetwork(state, network, isTenant),
 })

@@ -13,7 +13,10 @@ import { ownValue } from '../../common/own-value.ts'
 import { desiredLoadBalancers } from './load-balancers.ts'
 import { natMappings } from './nat.ts'
 import type { NetworkRecord, RouterRecord } from './records.ts'
-import { parseCidrRange } from './subnets.ts'
+import { lacksRouting } from './routing-checks.ts'
+import { resolvedRoutes } from './static-routes.ts'
+import { ipv6SubnetOf, parseCidrRange } from './subnets.ts'
+import { routedPrefixes } from './upstream-routes.ts'
 
 /** Ports have lower numbers. */
 const EXIT_PORT = 0xff_ff
@@ -67,6 +70,11 @@ export function routerItem(
   const peers = (router.status.connectedPeers ?? []).flatMap(
     (peer) => state.table('router').get(peer)?.meta.uid ?? [],
   )
+  // An older gateway would let the sources of a route out untranslated.
+  const isGatewayOutdated = exit !== undefined && lacksRouting(state, exit.node)
+  const routes = isGatewayOutdated
+    ? []
+    : resolvedRoutes({ get: (kind, id) => state.table(kind).get(id) }, router)
   const wanted: RouterSpec = {
     name: meta.name,
     key,
@@ -75,13 +83,14 @@ export function routerItem(
     exit,
     balancers: balancers.length > 0 ? balancers : undefined,
     peers: peers.length > 0 ? peers : undefined,
+    routes: routes.length > 0 ? routes : undefined,
   }
   return { kind: 'router', uid: meta.uid, intent: 'Present', spec: wanted }
 }
 
 function exitOf(state: StateView, router: RouterRecord): NatGatewaySpec | undefined {
   const { joinKey, key, spec, status } = router
-  const { exitAddress, exitNode } = status
+  const { exitAddress, exitIpv6Address, exitNode } = status
   const network = spec.exit && state.table('network').get(spec.exit.network)
   const node = state.nodes.get(exitNode)
   const bridge = network && node && bridgeTo(network.spec, node.meta.labels)
@@ -89,17 +98,43 @@ function exitOf(state: StateView, router: RouterRecord): NatGatewaySpec | undefi
   const subnet = externalSubnet(network)
   // Earlier releases let the external network lose its gateway; internal routing still works.
   if (!subnet) return undefined
+
+  const addresses = [`${exitAddress}/${lengthOf(subnet.cidr)}`]
+  const nextHops = [subnet.gateway]
+  const ipv6Subnet = ipv6SubnetOf(network.spec)
+  if (ipv6Subnet && exitIpv6Address !== undefined) {
+    addresses.push(`${exitIpv6Address}/${lengthOf(ipv6Subnet.cidr)}`)
+    nextHops.push(ipv6Subnet.gateway)
+  }
+
+  const isFiltered = network.spec.routedRanges !== undefined || spec.routes !== undefined
   return {
     node: exitNode,
     tunnelAddress: tunnelAddressOf(node),
     joinKey,
     physical: { bridge, vlanId: network.status.vlanId },
     macAddress: macOf(key, EXIT_PORT),
-    addresses: [`${exitAddress}/${lengthOf(subnet.cidr)}`],
-    nextHops: [subnet.gateway],
+    addresses,
+    nextHops,
     snat: !spec.exit.keepSources,
     floating: natMappings(state, router).map(({ inside, outside }) => ({ outside, inside })),
+    allowedRanges: isFiltered ? allowedRanges(state, router) : undefined,
   }
+}
+
+/**
+ * Tenants choose their subnets and routes freely, so those may leave only where SNAT hides them or
+ * an administrator has turned it off. IPv6 leaves only from allocated prefixes.
+ */
+function allowedRanges(state: StateView, router: RouterRecord): readonly string[] {
+  const { exit, networks, routes = [] } = router.spec
+  const subnets = networks.flatMap((name) => state.table('network').get(name)?.spec.subnets ?? [])
+  const behindVms = exit?.keepSources ? [] : routes.map(({ destination }) => destination)
+  const ipv4 = [...subnets.map(({ cidr }) => cidr), ...behindVms].filter(
+    (cidr) => !cidr.includes(':'),
+  )
+
+  return [...ipv4, ...routedPrefixes(state, router)]
 }
 
 /** The external network's IPv4 subnet that has a gateway. */

@@ -29,6 +29,20 @@ export function refuseOverlappingSubnets(draft: Draft, router: string): void {
         `${shared.cidr} of network "${shared.network}" overlaps a subnet of peer router "${peer}"`,
       )
   }
+
+  // A VM may send from the destinations of its routes, and must not pose as a VM of a peer.
+  for (const peer of peersOf(router))
+    for (const [from, to] of [
+      [router, peer],
+      [peer, router],
+    ] as const)
+      for (const { destination } of recordOf(from)?.spec.routes ?? [])
+        if (subnetsOf(to).some(({ range }) => overlaps(range, parseCidrRange(destination)!)))
+          throw new KeelsonError(
+            'FAILED_PRECONDITION',
+            `the route to ${destination} of router "${from}" overlaps a subnet of peer router "${to}"`,
+          )
+
   const seen = peersOf(router).flatMap((peer) => subnetsOf(peer).map((one) => ({ ...one, peer })))
   for (const [index, one] of seen.entries())
     for (const other of seen.slice(index + 1))

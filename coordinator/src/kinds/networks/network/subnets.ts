@@ -1,6 +1,6 @@
 /** IP address arithmetic: parses subnets and ranges, and finds assignable addresses. */
 import { isIP } from 'node:net'
-import type { Subnet } from '@keelson/shared/model'
+import type { NetworkSpec, Subnet } from '@keelson/shared/model'
 import ipaddr from 'ipaddr.js'
 
 /** Addresses from `first` to `last`, both included. */
@@ -58,6 +58,23 @@ export function parseIpRange(text: string): IpRange | undefined {
 /** Whether ranges have an address in common. */
 export function overlaps(a: IpRange, b: IpRange): boolean {
   return a.family === b.family && a.first <= b.last && b.first <= a.last
+}
+
+/** Whether `outer` has all addresses of `inner`. */
+export function contains(outer: IpRange, inner: IpRange): boolean {
+  return outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last
+}
+
+/** The IPv6 subnet of a network. */
+export function ipv6SubnetOf({ subnets }: Pick<NetworkSpec, 'subnets'>): Subnet | undefined {
+  return subnets.find(({ cidr }) => cidr.includes(':'))
+}
+
+/** The address that SLAAC derives from a /64 and a MAC address (modified EUI-64). */
+export function slaacAddress(cidr: string, macAddress: string): string {
+  const digits = macAddress.replaceAll(':', '')
+  const identifier = BigInt(`0x${digits.slice(0, 6)}fffe${digits.slice(6)}`) ^ (1n << 57n)
+  return formatIpAddress(6, parseCidrRange(cidr)!.first + identifier)
 }
 
 /**

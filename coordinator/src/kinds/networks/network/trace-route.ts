@@ -1,9 +1,11 @@
 /** Simulates the switching, routing and NAT between the two ends of a packet trace. */
 import type { TraceStep } from '@keelson/shared/model'
 import type { Port, StateView } from '../../../state/index.ts'
-import { gatewayFor } from './dependents.ts'
+import { gatewayFor, storedRecords } from './dependents.ts'
 import { natMappings } from './nat.ts'
 import type { RouterRecord } from './records.ts'
+import { nextHopOf } from './static-routes.ts'
+import { contains, parseCidrRange, parseIpAddress } from './subnets.ts'
 import { gatewayFailure, uplinkFailure } from './uplink.ts'
 
 /** One end of a trace: the port of a VM, or only an address. */
@@ -28,6 +30,8 @@ export function afterSnat(state: StateView, from: TraceEndpoint): TraceEndpoint 
   const router = routerOf(state, from.network)
   if (!router?.spec.exit) return from
   const { exit } = router.spec
+  if (from.address.includes(':')) return { network: exit.network, address: from.address }
+
   const floating = natMappings(state, router).find(({ inside }) => inside === from.address)
   const address = floating?.outside ?? (exit.keepSources ? from.address : router.status.exitAddress)
   return { network: exit.network, address }
@@ -50,6 +54,24 @@ export function afterDnat(
     return { step: { subject: `router/${meta.name}`, passes, message }, end: end ?? to }
   }
   return undefined
+}
+
+/** The VM that a static route of the source's router leads to; undefined if no route matches. */
+export function afterStaticRoute(
+  state: StateView,
+  from: TraceEndpoint,
+  to: TraceEndpoint,
+): { readonly step: TraceStep; readonly end: TraceEndpoint } | undefined {
+  const router = routerOf(state, from.network)
+  const route = router?.spec.routes?.find(({ destination }) =>
+    contains(parseCidrRange(destination)!, parseIpAddress(to.address)!),
+  )
+  if (!router || !route) return undefined
+
+  const nextHop = nextHopOf(storedRecords(state), router, route)
+  const end = findPort(state, router.spec.networks, nextHop ?? '')
+  const message = `routes ${route.destination} to ${route.virtualMachine}, which has to forward it`
+  return end && { step: { subject: `router/${router.meta.name}`, passes: true, message }, end }
 }
 
 /** The VM port with this address in one of the networks. */
@@ -115,14 +137,34 @@ function routerStep(
       next === meta.name ? `from "${from.network}" to "${to.network}"` : `over router "${next}"`
     return missingGateway(state, to) ?? { subject, passes: true, message }
   }
-  if (state.table('network').get(to.network)?.spec.kind === 'Geneve')
+  const isPublicTarget = prefixSource(state, to) !== undefined
+  if (state.table('network').get(to.network)?.spec.kind === 'Geneve' && !isPublicTarget)
     return { subject, passes: false, message: `it is not attached to "${to.network}"` }
-  if (!spec.exit || from.address.includes(':'))
+  if (!spec.exit || (from.address.includes(':') && prefixSource(state, from) !== spec.exit.network))
     return { subject, passes: false, message: `it has no external route to ${to.address}` }
   const failure = gatewayFailure(state, router)
   if (failure) return { subject, passes: false, message: failure }
   const message = `leaves through gateway node ${status.exitNode} as ${afterSnat(state, from).address}`
-  return { subject, passes: true, message }
+  return (isPublicTarget && closedEntry(state, to)) || { subject, passes: true, message }
+}
+
+/** The external network that an endpoint's IPv6 address is from; undefined for a private one. */
+export function prefixSource(
+  state: StateView,
+  { address, network }: TraceEndpoint,
+): string | undefined {
+  return address.includes(':') ? state.table('network').get(network)?.spec.ipv6From : undefined
+}
+
+/** Stops packets to a routed prefix that no working gateway leads to. */
+function closedEntry(state: StateView, to: TraceEndpoint): TraceStep | undefined {
+  const router = routerOf(state, to.network)
+  const external = prefixSource(state, to)
+  const message =
+    router && router.spec.exit?.network === external
+      ? gatewayFailure(state, router)
+      : `no router connects it to "${external}"`
+  return message ? { subject: `network/${to.network}`, passes: false, message } : undefined
 }
 
 function missingGateway(

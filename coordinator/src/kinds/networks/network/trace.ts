@@ -5,14 +5,17 @@ import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import { findVm, isOnline } from '../../common/lookup.ts'
 import { routedNetworks } from './routed-networks.ts'
+import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
 import { selectsPort } from './security-groups.ts'
 import { canonicalIpAddress, overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
 import { type TracedPackets, traceLoadBalancer } from './trace-load-balancer.ts'
 import {
   afterDnat,
   afterSnat,
+  afterStaticRoute,
   findExternalNetwork,
   findPort,
+  prefixSource,
   routeStep,
   type TraceEndpoint,
   unassignedStep,
@@ -92,22 +95,32 @@ function endsAt(
       overlaps(parseCidrRange(cidr)!, range),
     ),
   )
-  return [{ network: inside ?? '', address }]
+  if (inside !== undefined) return [{ network: inside, address }]
+
+  const external = [...near].find((name) =>
+    isInRoutedRange(state.table('network').get(name)!.spec, address),
+  )
+  if (external === undefined) return [{ network: '', address }]
+
+  const routed = networksWithPrefixFrom(state, external).map(({ meta }) => meta.name)
+  return [findPort(state, routed, address) ?? { network: external, address }]
 }
 
 function follow(state: StateView, from: TraceEndpoint, to: TraceEndpoint, packet: Packet): Trace {
   const steps: TraceStep[] = []
-  const dnat = afterDnat(state, to)
+  const via = afterStaticRoute(state, from, to)
+  const dnat = via ?? afterDnat(state, to)
   const target = dnat?.end ?? to
-  const isRouted = routedNetworks(state, from.network).includes(to.network)
+  const next = via?.end ?? to
+  const isRouted = routedNetworks(state, from.network).includes(next.network)
   const source = isRouted ? from : afterSnat(state, from)
   const checks = [
     () => nodeStep(state, from),
     () => groupStep(state, from, to, packet, 'Egress'),
-    () => routeStep(state, from, to),
+    () => routeStep(state, from, next),
     () => dnat?.step ?? unassignedStep(state, to),
     () => nodeStep(state, target),
-    () => groupStep(state, target, source, packet, 'Ingress'),
+    () => groupStep(state, target, source, packet, 'Ingress') ?? publicStep(state, target, source),
   ]
   for (const check of checks) {
     const step = check()
@@ -115,6 +128,19 @@ function follow(state: StateView, from: TraceEndpoint, to: TraceEndpoint, packet
     if (step?.passes === false) return { arrives: false, steps }
   }
   return { arrives: true, steps }
+}
+
+/** Stops connections from outside to the routed IPv6 address of a VM that is in no group. */
+function publicStep(
+  state: StateView,
+  to: TraceEndpoint,
+  from: TraceEndpoint,
+): TraceStep | undefined {
+  if (!to.port || prefixSource(state, to) === undefined) return undefined
+  if (routedNetworks(state, to.network).includes(from.network)) return undefined
+
+  const message = 'it accepts IPv6 connections from outside only if a security group allows them'
+  return { subject: `vm/${to.port.machine}`, passes: false, message }
 }
 
 /** Whether an endpoint's node has its network. */

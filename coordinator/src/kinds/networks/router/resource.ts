@@ -1,14 +1,21 @@
 /** Defines the API resource for routers and validates their spec. */
 import { routerCodec, routerSpecCodec } from '@keelson/shared/codec'
-import { checkScopedName, MAX_ITEMS, type RouterSpec } from '@keelson/shared/model'
+import {
+  checkScopedName,
+  MAX_ITEMS,
+  type RouterSpec,
+  type StaticRoute,
+} from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
+import { admitRange, checkDisjoint } from '../network/admit-range.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { nodesNeeding } from '../network/routing.ts'
 import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 import { gatewayFailure } from '../network/uplink.ts'
+import { upstreamRoutes } from '../network/upstream-routes.ts'
 import { routerCheck } from './convergence.ts'
 
 const MOST_NETWORKS = MAX_ITEMS.RouterSpec.networks
@@ -24,7 +31,7 @@ export const routers = defineResource({
   codec: routerCodec,
   convergence: routerCheck,
   selects: selectByTenant,
-  derived: ['status.phase', 'status.message'],
+  derived: ['status.phase', 'status.message', 'status.upstreamRoutes', 'status.usesBgp'],
   present: (router, { state }) => presentRouter(state, router),
   written: {
     codec: routerSpecCodec,
@@ -36,7 +43,12 @@ export const routers = defineResource({
 })
 
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
-export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): RouterSpec {
+export function admitRouterSpec({
+  exit,
+  networks,
+  peers = [],
+  routes = [],
+}: RouterSpec): RouterSpec {
   checkLength('spec.networks', networks, MOST_NETWORKS)
   for (const [index, name] of networks.entries())
     withFieldPath(`spec.networks[${index}]`, () => checkScopedName('network', name))
@@ -44,7 +56,10 @@ export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): Rou
   checkLength('spec.peers', peers, MOST_PEERS)
   for (const [index, name] of peers.entries())
     withFieldPath(`spec.peers[${index}]`, () => checkScopedName('router', name))
-  const others = peers.length > 0 ? { peers: [...new Set(peers)].sort() } : {}
+  const others = {
+    ...(peers.length > 0 && { peers: [...new Set(peers)].sort() }),
+    ...(routes.length > 0 && { routes: admitRoutes(routes) }),
+  }
   if (!exit) return { networks: all, ...others }
   withFieldPath('spec.exit.network', () => checkScopedName('network', exit.network))
   const path = 'spec.exit.floating_addresses'
@@ -56,6 +71,19 @@ export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): Rou
     return { virtualMachine, address: address && canonicalIpAddress(address) }
   })
   return { networks: all, exit: { ...exit, floatingAddresses }, ...others }
+}
+
+function admitRoutes(routes: readonly StaticRoute[]): readonly StaticRoute[] {
+  checkLength('spec.routes', routes, MAX_ITEMS.RouterSpec.routes)
+
+  const admitted = routes.map(({ destination, virtualMachine }, index) => {
+    const path = `spec.routes[${index}]`
+    withFieldPath(`${path}.virtual_machine`, () => checkScopedName('VM', virtualMachine))
+    return { ...admitRange(destination, `${path}.destination`), virtualMachine }
+  })
+
+  checkDisjoint(admitted, 'spec.routes')
+  return admitted.map(({ cidr, virtualMachine }) => ({ destination: cidr, virtualMachine }))
 }
 
 function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
@@ -74,5 +102,9 @@ function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
   if (failure) problems.unshift(failure)
   const isNew = !failure && ill.every(({ message }) => !message)
   const phase = problems.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
-  return { ...router, status: { ...status, phase, message: problems.join('; ') } }
+
+  const routes = upstreamRoutes(state, router)
+  const usesBgp = state.table('network').get(spec.exit?.network ?? '')?.spec.bgp !== undefined
+  const upstream = routes.length > 0 && { upstreamRoutes: routes, usesBgp }
+  return { ...router, status: { ...status, ...upstream, phase, message: problems.join('; ') } }
 }

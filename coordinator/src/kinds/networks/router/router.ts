@@ -14,11 +14,22 @@ import {
 import { ownValue } from '../../common/own-value.ts'
 import { finishNetworkDeletion } from '../network/deletion.ts'
 import { checkFloatingIps, checkRouterNetworks } from '../network/dependents.ts'
+import {
+  takePublicAddress,
+  takeSubnetAddress,
+  updateGatewayIpv6,
+} from '../network/external-addresses.ts'
 import { allocateHealthCheckAddresses } from '../network/health-checks.ts'
 import { vmAddressIn } from '../network/nat.ts'
-import { chooseAddress } from '../network/port-allocation.ts'
-import { mayUseNetwork, type NetworkRecord, type RouterRecord } from '../network/records.ts'
+import {
+  type LoadBalancerRecord,
+  mayUseNetwork,
+  type NetworkRecord,
+  type RouterRecord,
+} from '../network/records.ts'
 import { externalSubnet } from '../network/routing.ts'
+import { requireRoutingAgents } from '../network/routing-checks.ts'
+import { checkStaticRoutes } from '../network/static-routes.ts'
 import { allocateTunnelKeys, nextPortKey } from '../network/tunnel-keys.ts'
 import { chooseGatewayNode } from './gateway.ts'
 import { connectPeers } from './peers.ts'
@@ -79,8 +90,15 @@ export function decideDeleteRouter(
 /** Load balancers keep the network that their address is in. */
 function refuseStranded(state: StateView, name: string, spec?: RouterSpec): void {
   const left = [...(spec?.networks ?? []), spec?.exit?.network]
+  // An external IPv6 address also needs the external network that its prefix is from.
+  const needs = ({ place, spec }: LoadBalancerRecord): readonly string[] =>
+    spec.network === ''
+      ? [place, state.table('network').get(place)?.spec.ipv6From ?? place]
+      : [place]
   const stranded = [...state.table('loadBalancer').values()]
-    .filter((one) => one.spec.router === name && !left.includes(one.place))
+    .filter(
+      (one) => one.spec.router === name && needs(one).some((network) => !left.includes(network)),
+    )
     .map(({ meta }) => meta.name)
   if (stranded.length > 0)
     throw new KeelsonError(
@@ -144,7 +162,14 @@ function checkInside(state: StateView, owner: Owner, { meta, spec }: NetworkReco
 function putRouter(draft: Draft, router: RouterRecord): void {
   checkRouterNetworks(draft, router)
   checkFloatingIps(draft, router)
-  draft.put('router', router.meta.name, router)
+  checkStaticRoutes(draft, router)
+
+  const { name } = router.meta
+  if (router.spec.routes && !draft.get('router', name)?.spec.routes)
+    requireRoutingAgents(draft.state, 'static routes')
+
+  draft.put('router', name, router)
+  updateGatewayIpv6(draft, name)
 }
 
 function takePort(draft: Draft, name: string): number {
@@ -174,12 +199,8 @@ function openExit(
   const taken = new Set(state.plugged.of(exit.network).addresses)
   for (const address of own) taken.delete(address ?? '')
   function choose(wish: string): string {
-    const network = draft.get('network', exit.network)!
-    const address = chooseAddress(network, subnet!, taken, wish)
+    const address = takePublicAddress(draft, exit.network, taken, wish)
     taken.add(address)
-    const addresses = { ...network.last.addresses, [subnet!.cidr]: address }
-    if (wish === '')
-      draft.put('network', exit.network, { ...network, last: { ...network.last, addresses } })
     return address
   }
   // Requested and kept addresses come first, so that no automatic choice takes one of them.
@@ -193,7 +214,9 @@ function openExit(
     const wish = address || earlier?.address
     return { virtualMachine, address: wish && choose(wish) }
   })
-  const exitAddress = keptExit || choose('')
+  // The router's own address is the next hop of routed ranges, so it is always in the subnet.
+  const exitAddress = keptExit || takeSubnetAddress(draft, exit.network, subnet, taken)
+  taken.add(exitAddress)
   const floatingAddresses = fixed.map((one) => ({ ...one, address: one.address || choose('') }))
   // A temporarily offline node is better than none.
   const exitNode = chooseGatewayNode(state, exit.network, had?.exitNode) || (had?.exitNode ?? '')

@@ -8,5 +8,6 @@ export const tenancy: Tenancy = {
     RouterSpec: { networks: 'own', peers: 'plain' },
     RouterExit: { network: 'use' },
     FloatingAddress: { virtualMachine: 'own', address: 'plain' },
+    StaticRoute: { virtualMachine: 'own', destination: 'plain' },
   },
 }

@@ -65,7 +65,7 @@ function ethernetOf(
     ...link,
     mtu: network.status.mtuBytes,
     dhcp4: asks(4),
-    dhcp6: asks(6),
+    dhcp6: asks(6) && !network.spec.slaac,
     ...(fixed.length > 0 && {
       addresses: fixed.map(({ address, cidr }) => `${address}/${cidr.split('/')[1]}`),
     }),

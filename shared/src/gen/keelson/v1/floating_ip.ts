@@ -107,7 +107,7 @@ export interface FloatingIp {
 export interface FloatingIpSpec {
   /** External VLAN or flat network. Immutable. */
   network: string;
-  /** Address in the network's subnet; empty allocates one. Immutable. */
+  /** Address in the network's subnet or routed ranges; empty allocates one. Immutable. */
   address: string;
   /** VM of the same owner that gets the traffic; empty for none. Cleared when the VM is deleted. */
   virtualMachine: string;

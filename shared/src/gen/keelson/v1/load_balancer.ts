@@ -62,6 +62,11 @@ export interface LoadBalancerSpec {
   ports: LoadBalancerPort[];
   /** Disables backend health checks. */
   unchecked: boolean;
+  /**
+   * Allocates an IPv6 virtual IP. An external one comes from the routed prefix of one of the
+   * router's networks. Immutable.
+   */
+  ipv6?: boolean | undefined;
 }
 
 /** A port of a load balancer. */
@@ -351,7 +356,7 @@ export const LoadBalancer: MessageFns<LoadBalancer> = {
 };
 
 function createBaseLoadBalancerSpec(): LoadBalancerSpec {
-  return { router: "", network: "", address: "", machineSelector: "", ports: [], unchecked: false };
+  return { router: "", network: "", address: "", machineSelector: "", ports: [], unchecked: false, ipv6: undefined };
 }
 
 export const LoadBalancerSpec: MessageFns<LoadBalancerSpec> = {
@@ -373,6 +378,9 @@ export const LoadBalancerSpec: MessageFns<LoadBalancerSpec> = {
     }
     if (message.unchecked !== false) {
       writer.uint32(48).bool(message.unchecked);
+    }
+    if (message.ipv6 !== undefined) {
+      writer.uint32(56).bool(message.ipv6);
     }
     return writer;
   },
@@ -438,6 +446,14 @@ export const LoadBalancerSpec: MessageFns<LoadBalancerSpec> = {
             message.unchecked = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.ipv6 = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -462,6 +478,7 @@ export const LoadBalancerSpec: MessageFns<LoadBalancerSpec> = {
         : "",
       ports: globalThis.Array.isArray(object?.ports) ? object.ports.map((e: any) => LoadBalancerPort.fromJSON(e)) : [],
       unchecked: isSet(object.unchecked) ? globalThis.Boolean(object.unchecked) : false,
+      ipv6: isSet(object.ipv6) ? globalThis.Boolean(object.ipv6) : undefined,
     };
   },
 
@@ -485,6 +502,9 @@ export const LoadBalancerSpec: MessageFns<LoadBalancerSpec> = {
     if (message.unchecked !== false) {
       obj.unchecked = message.unchecked;
     }
+    if (message.ipv6 !== undefined) {
+      obj.ipv6 = message.ipv6;
+    }
     return obj;
   },
 
@@ -499,6 +519,7 @@ export const LoadBalancerSpec: MessageFns<LoadBalancerSpec> = {
     message.machineSelector = object.machineSelector ?? "";
     message.ports = object.ports?.map((e) => LoadBalancerPort.fromPartial(e)) || [];
     message.unchecked = object.unchecked ?? false;
+    message.ipv6 = object.ipv6 ?? undefined;
     return message;
   },
 };

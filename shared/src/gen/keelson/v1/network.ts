@@ -227,7 +227,57 @@ export interface NetworkSpec {
    * Publishes the VMs of all tenants in domain. By default, only the owner's VMs are published, and
    * each other tenant resolves its VMs in a private search domain.
    */
-  shareNames?: boolean | undefined;
+  shareNames?:
+    | boolean
+    | undefined;
+  /**
+   * VLAN and FLAT: ranges that the upstream router forwards to Keelson's routers, such as
+   * "2001:db8:100::/48". Overlay networks get a /64 from the IPv6 ranges. Floating IPs and load
+   * balancers get their addresses from the IPv4 ranges, if there are any.
+   */
+  routedRanges: string[];
+  /** VLAN and FLAT: announces the allocated parts of routed_ranges; absent for static routing. */
+  bgp?:
+    | BgpSettings
+    | undefined;
+  /**
+   * GENEVE: external network whose routed ranges provide this network's IPv6 subnet. Without an
+   * IPv6 entry in subnets, a free /64 is added there. An empty text releases the prefix. If the
+   * field is absent, the network keeps the prefix as long as it has that subnet.
+   */
+  ipv6From?:
+    | string
+    | undefined;
+  /**
+   * GENEVE: guests derive their IPv6 address from their MAC address (SLAAC with EUI-64) instead of
+   * using DHCPv6. The IPv6 subnet must be a /64.
+   */
+  slaac?: boolean | undefined;
+}
+
+/** BGP sessions from nodes to upstream routers. No route is imported. */
+export interface BgpSettings {
+  /** AS number of the nodes. */
+  asn: number;
+  /** Upstream routers; at least one. Every speaker connects to each. */
+  peers: BgpPeer[];
+  /**
+   * Kubernetes label selector for the nodes that are speakers; empty selects the nodes that have
+   * the network's bridge.
+   */
+  nodeSelector: string;
+  /** Detects failed sessions with BFD. */
+  bfd: boolean;
+  /** The peers are not on a subnet of the speakers. Excludes bfd. */
+  multihop: boolean;
+}
+
+/** An upstream BGP router. */
+export interface BgpPeer {
+  /** IPv4 or IPv6 address. Either kind of session carries the routes of both families. */
+  address: string;
+  /** AS number. */
+  asn: number;
 }
 
 /** Maps a physical network to a bridge on selected nodes. */
@@ -273,7 +323,7 @@ export interface DhcpOptions {
   routes: Route[];
 }
 
-/** A static route announced by DHCP. */
+/** A route to a destination through a next hop. */
 export interface Route {
   /** Destination, such as "10.30.0.0/16". */
   destination: string;
@@ -301,6 +351,22 @@ export interface NetworkStatus {
   portCount: number;
   /** Addresses in each subnet, in the order of the spec. */
   subnets: SubnetUsage[];
+  /** Usage of each routed range: addresses for IPv4, and /64 prefixes for IPv6. */
+  routedRanges: SubnetUsage[];
+  /** Nodes that announce the routed ranges, sorted by name. Empty for tenants. */
+  bgpSpeakers: BgpSpeaker[];
+  /** Whether a BGP password is stored. */
+  hasBgpPassword?: boolean | undefined;
+}
+
+/** A node that announces routes by BGP. */
+export interface BgpSpeaker {
+  /** Node. */
+  node: string;
+  /** Whether at least one of its sessions is established. */
+  announcing: boolean;
+  /** Which sessions are down, and why; empty if all are established. */
+  message: string;
 }
 
 /** A network on one node. */
@@ -489,6 +555,29 @@ export interface UpdateNetworkRequest_SetLabelsEntry {
 /** The changed network. */
 export interface UpdateNetworkResponse {
   /** The network after the change. */
+  network: Network | undefined;
+}
+
+/** Secrets of a network. An absent field keeps the stored value, and an empty one clears it. */
+export interface SetNetworkSecretsRequest {
+  /** Resource name. */
+  name: string;
+  /**
+   * TCP MD5 password of all BGP sessions: up to 80 printable ASCII characters, without double
+   * quotes and backslashes.
+   */
+  bgpPassword?:
+    | string
+    | undefined;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The changed network. */
+export interface SetNetworkSecretsResponse {
+  /** The network. */
   network: Network | undefined;
 }
 
@@ -682,6 +771,10 @@ function createBaseNetworkSpec(): NetworkSpec {
     domain: undefined,
     metadata: undefined,
     shareNames: undefined,
+    routedRanges: [],
+    bgp: undefined,
+    ipv6From: undefined,
+    slaac: undefined,
   };
 }
 
@@ -725,6 +818,18 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     }
     if (message.shareNames !== undefined) {
       writer.uint32(104).bool(message.shareNames);
+    }
+    for (const v of message.routedRanges) {
+      writer.uint32(114).string(v!);
+    }
+    if (message.bgp !== undefined) {
+      BgpSettings.encode(message.bgp, writer.uint32(122).fork()).join();
+    }
+    if (message.ipv6From !== undefined) {
+      writer.uint32(130).string(message.ipv6From);
+    }
+    if (message.slaac !== undefined) {
+      writer.uint32(136).bool(message.slaac);
     }
     return writer;
   },
@@ -846,6 +951,38 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
             message.shareNames = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.routedRanges.push(reader.string());
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.bgp = BgpSettings.decode(reader, reader.uint32());
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.ipv6From = reader.string();
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.slaac = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -907,6 +1044,18 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
         : isSet(object.share_names)
         ? globalThis.Boolean(object.share_names)
         : undefined,
+      routedRanges: globalThis.Array.isArray(object?.routedRanges)
+        ? object.routedRanges.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.routed_ranges)
+        ? object.routed_ranges.map((e: any) => globalThis.String(e))
+        : [],
+      bgp: isSet(object.bgp) ? BgpSettings.fromJSON(object.bgp) : undefined,
+      ipv6From: isSet(object.ipv6From)
+        ? globalThis.String(object.ipv6From)
+        : isSet(object.ipv6_from)
+        ? globalThis.String(object.ipv6_from)
+        : undefined,
+      slaac: isSet(object.slaac) ? globalThis.Boolean(object.slaac) : undefined,
     };
   },
 
@@ -951,6 +1100,18 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     if (message.shareNames !== undefined) {
       obj.shareNames = message.shareNames;
     }
+    if (message.routedRanges?.length) {
+      obj.routedRanges = message.routedRanges;
+    }
+    if (message.bgp !== undefined) {
+      obj.bgp = BgpSettings.toJSON(message.bgp);
+    }
+    if (message.ipv6From !== undefined) {
+      obj.ipv6From = message.ipv6From;
+    }
+    if (message.slaac !== undefined) {
+      obj.slaac = message.slaac;
+    }
     return obj;
   },
 
@@ -972,6 +1133,232 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     message.domain = object.domain ?? undefined;
     message.metadata = object.metadata ?? undefined;
     message.shareNames = object.shareNames ?? undefined;
+    message.routedRanges = object.routedRanges?.map((e) => e) || [];
+    message.bgp = (object.bgp !== undefined && object.bgp !== null) ? BgpSettings.fromPartial(object.bgp) : undefined;
+    message.ipv6From = object.ipv6From ?? undefined;
+    message.slaac = object.slaac ?? undefined;
+    return message;
+  },
+};
+
+function createBaseBgpSettings(): BgpSettings {
+  return { asn: 0, peers: [], nodeSelector: "", bfd: false, multihop: false };
+}
+
+export const BgpSettings: MessageFns<BgpSettings> = {
+  encode(message: BgpSettings, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.asn !== 0) {
+      writer.uint32(8).uint32(message.asn);
+    }
+    for (const v of message.peers) {
+      BgpPeer.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.nodeSelector !== "") {
+      writer.uint32(26).string(message.nodeSelector);
+    }
+    if (message.bfd !== false) {
+      writer.uint32(32).bool(message.bfd);
+    }
+    if (message.multihop !== false) {
+      writer.uint32(40).bool(message.multihop);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BgpSettings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBgpSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.asn = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.peers.push(BgpPeer.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nodeSelector = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.bfd = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.multihop = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BgpSettings {
+    return {
+      asn: isSet(object.asn) ? globalThis.Number(object.asn) : 0,
+      peers: globalThis.Array.isArray(object?.peers) ? object.peers.map((e: any) => BgpPeer.fromJSON(e)) : [],
+      nodeSelector: isSet(object.nodeSelector)
+        ? globalThis.String(object.nodeSelector)
+        : isSet(object.node_selector)
+        ? globalThis.String(object.node_selector)
+        : "",
+      bfd: isSet(object.bfd) ? globalThis.Boolean(object.bfd) : false,
+      multihop: isSet(object.multihop) ? globalThis.Boolean(object.multihop) : false,
+    };
+  },
+
+  toJSON(message: BgpSettings): unknown {
+    const obj: any = {};
+    if (message.asn !== 0) {
+      obj.asn = Math.round(message.asn);
+    }
+    if (message.peers?.length) {
+      obj.peers = message.peers.map((e) => BgpPeer.toJSON(e));
+    }
+    if (message.nodeSelector !== "") {
+      obj.nodeSelector = message.nodeSelector;
+    }
+    if (message.bfd !== false) {
+      obj.bfd = message.bfd;
+    }
+    if (message.multihop !== false) {
+      obj.multihop = message.multihop;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<BgpSettings>, I>>(base?: I): BgpSettings {
+    return BgpSettings.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BgpSettings>, I>>(object: I): BgpSettings {
+    const message = createBaseBgpSettings();
+    message.asn = object.asn ?? 0;
+    message.peers = object.peers?.map((e) => BgpPeer.fromPartial(e)) || [];
+    message.nodeSelector = object.nodeSelector ?? "";
+    message.bfd = object.bfd ?? false;
+    message.multihop = object.multihop ?? false;
+    return message;
+  },
+};
+
+function createBaseBgpPeer(): BgpPeer {
+  return { address: "", asn: 0 };
+}
+
+export const BgpPeer: MessageFns<BgpPeer> = {
+  encode(message: BgpPeer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.asn !== 0) {
+      writer.uint32(16).uint32(message.asn);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BgpPeer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBgpPeer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.asn = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BgpPeer {
+    return {
+      address: isSet(object.address) ? globalThis.String(object.address) : "",
+      asn: isSet(object.asn) ? globalThis.Number(object.asn) : 0,
+    };
+  },
+
+  toJSON(message: BgpPeer): unknown {
+    const obj: any = {};
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    if (message.asn !== 0) {
+      obj.asn = Math.round(message.asn);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<BgpPeer>, I>>(base?: I): BgpPeer {
+    return BgpPeer.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BgpPeer>, I>>(object: I): BgpPeer {
+    const message = createBaseBgpPeer();
+    message.address = object.address ?? "";
+    message.asn = object.asn ?? 0;
     return message;
   },
 };
@@ -1439,6 +1826,9 @@ function createBaseNetworkStatus(): NetworkStatus {
     reachableNodeCount: 0,
     portCount: 0,
     subnets: [],
+    routedRanges: [],
+    bgpSpeakers: [],
+    hasBgpPassword: undefined,
   };
 }
 
@@ -1470,6 +1860,15 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
     }
     for (const v of message.subnets) {
       SubnetUsage.encode(v!, writer.uint32(74).fork()).join();
+    }
+    for (const v of message.routedRanges) {
+      SubnetUsage.encode(v!, writer.uint32(82).fork()).join();
+    }
+    for (const v of message.bgpSpeakers) {
+      BgpSpeaker.encode(v!, writer.uint32(90).fork()).join();
+    }
+    if (message.hasBgpPassword !== undefined) {
+      writer.uint32(96).bool(message.hasBgpPassword);
     }
     return writer;
   },
@@ -1559,6 +1958,30 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
             message.subnets.push(SubnetUsage.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.routedRanges.push(SubnetUsage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.bgpSpeakers.push(BgpSpeaker.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.hasBgpPassword = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1604,6 +2027,21 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
       subnets: globalThis.Array.isArray(object?.subnets)
         ? object.subnets.map((e: any) => SubnetUsage.fromJSON(e))
         : [],
+      routedRanges: globalThis.Array.isArray(object?.routedRanges)
+        ? object.routedRanges.map((e: any) => SubnetUsage.fromJSON(e))
+        : globalThis.Array.isArray(object?.routed_ranges)
+        ? object.routed_ranges.map((e: any) => SubnetUsage.fromJSON(e))
+        : [],
+      bgpSpeakers: globalThis.Array.isArray(object?.bgpSpeakers)
+        ? object.bgpSpeakers.map((e: any) => BgpSpeaker.fromJSON(e))
+        : globalThis.Array.isArray(object?.bgp_speakers)
+        ? object.bgp_speakers.map((e: any) => BgpSpeaker.fromJSON(e))
+        : [],
+      hasBgpPassword: isSet(object.hasBgpPassword)
+        ? globalThis.Boolean(object.hasBgpPassword)
+        : isSet(object.has_bgp_password)
+        ? globalThis.Boolean(object.has_bgp_password)
+        : undefined,
     };
   },
 
@@ -1636,6 +2074,15 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
     if (message.subnets?.length) {
       obj.subnets = message.subnets.map((e) => SubnetUsage.toJSON(e));
     }
+    if (message.routedRanges?.length) {
+      obj.routedRanges = message.routedRanges.map((e) => SubnetUsage.toJSON(e));
+    }
+    if (message.bgpSpeakers?.length) {
+      obj.bgpSpeakers = message.bgpSpeakers.map((e) => BgpSpeaker.toJSON(e));
+    }
+    if (message.hasBgpPassword !== undefined) {
+      obj.hasBgpPassword = message.hasBgpPassword;
+    }
     return obj;
   },
 
@@ -1653,6 +2100,110 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
     message.reachableNodeCount = object.reachableNodeCount ?? 0;
     message.portCount = object.portCount ?? 0;
     message.subnets = object.subnets?.map((e) => SubnetUsage.fromPartial(e)) || [];
+    message.routedRanges = object.routedRanges?.map((e) => SubnetUsage.fromPartial(e)) || [];
+    message.bgpSpeakers = object.bgpSpeakers?.map((e) => BgpSpeaker.fromPartial(e)) || [];
+    message.hasBgpPassword = object.hasBgpPassword ?? undefined;
+    return message;
+  },
+};
+
+function createBaseBgpSpeaker(): BgpSpeaker {
+  return { node: "", announcing: false, message: "" };
+}
+
+export const BgpSpeaker: MessageFns<BgpSpeaker> = {
+  encode(message: BgpSpeaker, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.announcing !== false) {
+      writer.uint32(16).bool(message.announcing);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BgpSpeaker {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBgpSpeaker();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.announcing = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BgpSpeaker {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      announcing: isSet(object.announcing) ? globalThis.Boolean(object.announcing) : false,
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+    };
+  },
+
+  toJSON(message: BgpSpeaker): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.announcing !== false) {
+      obj.announcing = message.announcing;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<BgpSpeaker>, I>>(base?: I): BgpSpeaker {
+    return BgpSpeaker.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BgpSpeaker>, I>>(object: I): BgpSpeaker {
+    const message = createBaseBgpSpeaker();
+    message.node = object.node ?? "";
+    message.announcing = object.announcing ?? false;
+    message.message = object.message ?? "";
     return message;
   },
 };
@@ -3608,6 +4159,204 @@ export const UpdateNetworkResponse: MessageFns<UpdateNetworkResponse> = {
   },
 };
 
+function createBaseSetNetworkSecretsRequest(): SetNetworkSecretsRequest {
+  return { name: "", bgpPassword: undefined, dryRun: false, expectedUid: undefined };
+}
+
+export const SetNetworkSecretsRequest: MessageFns<SetNetworkSecretsRequest> = {
+  encode(message: SetNetworkSecretsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.bgpPassword !== undefined) {
+      writer.uint32(18).string(message.bgpPassword);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetNetworkSecretsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetNetworkSecretsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.bgpPassword = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetNetworkSecretsRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      bgpPassword: isSet(object.bgpPassword)
+        ? globalThis.String(object.bgpPassword)
+        : isSet(object.bgp_password)
+        ? globalThis.String(object.bgp_password)
+        : undefined,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: SetNetworkSecretsRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.bgpPassword !== undefined) {
+      obj.bgpPassword = message.bgpPassword;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetNetworkSecretsRequest>, I>>(base?: I): SetNetworkSecretsRequest {
+    return SetNetworkSecretsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetNetworkSecretsRequest>, I>>(object: I): SetNetworkSecretsRequest {
+    const message = createBaseSetNetworkSecretsRequest();
+    message.name = object.name ?? "";
+    message.bgpPassword = object.bgpPassword ?? undefined;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseSetNetworkSecretsResponse(): SetNetworkSecretsResponse {
+  return { network: undefined };
+}
+
+export const SetNetworkSecretsResponse: MessageFns<SetNetworkSecretsResponse> = {
+  encode(message: SetNetworkSecretsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.network !== undefined) {
+      Network.encode(message.network, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetNetworkSecretsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetNetworkSecretsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.network = Network.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetNetworkSecretsResponse {
+    return { network: isSet(object.network) ? Network.fromJSON(object.network) : undefined };
+  },
+
+  toJSON(message: SetNetworkSecretsResponse): unknown {
+    const obj: any = {};
+    if (message.network !== undefined) {
+      obj.network = Network.toJSON(message.network);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetNetworkSecretsResponse>, I>>(base?: I): SetNetworkSecretsResponse {
+    return SetNetworkSecretsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetNetworkSecretsResponse>, I>>(object: I): SetNetworkSecretsResponse {
+    const message = createBaseSetNetworkSecretsResponse();
+    message.network = (object.network !== undefined && object.network !== null)
+      ? Network.fromPartial(object.network)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseDeleteNetworkRequest(): DeleteNetworkRequest {
   return { name: "", dryRun: false, expectedUid: undefined };
 }
@@ -4388,6 +5137,21 @@ export const NetworkServiceService = {
       Buffer.from(UpdateNetworkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateNetworkResponse => UpdateNetworkResponse.decode(value),
   },
+  /**
+   * Stores the BGP password of an external network, which no method returns. INVALID_ARGUMENT for
+   * an unsupported password, and FAILED_PRECONDITION for an overlay network.
+   */
+  setNetworkSecrets: {
+    path: "/keelson.v1.NetworkService/SetNetworkSecrets" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetNetworkSecretsRequest): Buffer =>
+      Buffer.from(SetNetworkSecretsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetNetworkSecretsRequest => SetNetworkSecretsRequest.decode(value),
+    responseSerialize: (value: SetNetworkSecretsResponse): Buffer =>
+      Buffer.from(SetNetworkSecretsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetNetworkSecretsResponse => SetNetworkSecretsResponse.decode(value),
+  },
   /** Deletes a network; FAILED_PRECONDITION while VMs are attached. */
   deleteNetwork: {
     path: "/keelson.v1.NetworkService/DeleteNetwork" as const,
@@ -4441,6 +5205,11 @@ export interface NetworkServiceServer extends UntypedServiceImplementation {
   watchNetworks: handleServerStreamingCall<WatchNetworksRequest, WatchNetworksResponse>;
   /** Changes labels and spec; FAILED_PRECONDITION when a change would strand a port or an address. */
   updateNetwork: handleUnaryCall<UpdateNetworkRequest, UpdateNetworkResponse>;
+  /**
+   * Stores the BGP password of an external network, which no method returns. INVALID_ARGUMENT for
+   * an unsupported password, and FAILED_PRECONDITION for an overlay network.
+   */
+  setNetworkSecrets: handleUnaryCall<SetNetworkSecretsRequest, SetNetworkSecretsResponse>;
   /** Deletes a network; FAILED_PRECONDITION while VMs are attached. */
   deleteNetwork: handleUnaryCall<DeleteNetworkRequest, DeleteNetworkResponse>;
   /** Lists the ports of a network in order of VM and interface. */
@@ -4529,6 +5298,25 @@ export interface NetworkServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateNetworkResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Stores the BGP password of an external network, which no method returns. INVALID_ARGUMENT for
+   * an unsupported password, and FAILED_PRECONDITION for an overlay network.
+   */
+  setNetworkSecrets(
+    request: SetNetworkSecretsRequest,
+    callback: (error: ServiceError | null, response: SetNetworkSecretsResponse) => void,
+  ): ClientUnaryCall;
+  setNetworkSecrets(
+    request: SetNetworkSecretsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetNetworkSecretsResponse) => void,
+  ): ClientUnaryCall;
+  setNetworkSecrets(
+    request: SetNetworkSecretsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetNetworkSecretsResponse) => void,
   ): ClientUnaryCall;
   /** Deletes a network; FAILED_PRECONDITION while VMs are attached. */
   deleteNetwork(

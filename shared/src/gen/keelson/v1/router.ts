@@ -22,7 +22,7 @@ import {
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
-import { NetworkPhase, networkPhaseFromJSON, networkPhaseToJSON } from "./network.ts";
+import { NetworkPhase, networkPhaseFromJSON, networkPhaseToJSON, Route } from "./network.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -63,9 +63,25 @@ export interface RouterSpec {
    * routers name each other.
    */
   peers: string[];
+  /** Static routes through VMs, at most 64. Peers do not learn them. */
+  routes: StaticRoute[];
 }
 
-/** An IPv4 NAT gateway to an external network. */
+/** A range behind a VM that forwards packets. The VM may also send from this range. */
+export interface StaticRoute {
+  /**
+   * Range, such as "10.30.0.0/16". It must not overlap the router's other routes, or the subnets and
+   * routed ranges of its networks and peers.
+   */
+  destination: string;
+  /**
+   * VM with an address of the same IP family in one of the router's networks. The route is removed
+   * when the VM is deleted.
+   */
+  virtualMachine: string;
+}
+
+/** A gateway to an external network, with NAT for IPv4 and without for IPv6. */
 export interface RouterExit {
   /** External VLAN or flat network. Its subnet's gateway is the next hop. */
   network: string;
@@ -79,7 +95,7 @@ export interface RouterExit {
 export interface FloatingAddress {
   /** VM with an interface in one of the networks. */
   virtualMachine: string;
-  /** Address in the external network's subnet; empty allocates one. */
+  /** Address in the external network's subnet or routed ranges; empty allocates one. */
   address: string;
 }
 
@@ -97,6 +113,14 @@ export interface RouterStatus {
   floatingAddresses: FloatingAddress[];
   /** Routers with which peering is established, sorted by name. */
   connectedPeers: string[];
+  /** External IPv6 address; absent unless one of its networks has a prefix from the external network. */
+  exitIpv6Address?:
+    | string
+    | undefined;
+  /** Routes that the upstream router needs for this router's parts of the routed ranges. */
+  upstreamRoutes: Route[];
+  /** Whether the external network uses BGP to announce upstream_routes. */
+  usesBgp?: boolean | undefined;
 }
 
 /** A router to create. */
@@ -358,7 +382,7 @@ export const Router: MessageFns<Router> = {
 };
 
 function createBaseRouterSpec(): RouterSpec {
-  return { networks: [], exit: undefined, peers: [] };
+  return { networks: [], exit: undefined, peers: [], routes: [] };
 }
 
 export const RouterSpec: MessageFns<RouterSpec> = {
@@ -371,6 +395,9 @@ export const RouterSpec: MessageFns<RouterSpec> = {
     }
     for (const v of message.peers) {
       writer.uint32(26).string(v!);
+    }
+    for (const v of message.routes) {
+      StaticRoute.encode(v!, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -412,6 +439,14 @@ export const RouterSpec: MessageFns<RouterSpec> = {
             message.peers.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.routes.push(StaticRoute.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -429,6 +464,7 @@ export const RouterSpec: MessageFns<RouterSpec> = {
       networks: globalThis.Array.isArray(object?.networks) ? object.networks.map((e: any) => globalThis.String(e)) : [],
       exit: isSet(object.exit) ? RouterExit.fromJSON(object.exit) : undefined,
       peers: globalThis.Array.isArray(object?.peers) ? object.peers.map((e: any) => globalThis.String(e)) : [],
+      routes: globalThis.Array.isArray(object?.routes) ? object.routes.map((e: any) => StaticRoute.fromJSON(e)) : [],
     };
   },
 
@@ -443,6 +479,9 @@ export const RouterSpec: MessageFns<RouterSpec> = {
     if (message.peers?.length) {
       obj.peers = message.peers;
     }
+    if (message.routes?.length) {
+      obj.routes = message.routes.map((e) => StaticRoute.toJSON(e));
+    }
     return obj;
   },
 
@@ -456,6 +495,96 @@ export const RouterSpec: MessageFns<RouterSpec> = {
       ? RouterExit.fromPartial(object.exit)
       : undefined;
     message.peers = object.peers?.map((e) => e) || [];
+    message.routes = object.routes?.map((e) => StaticRoute.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStaticRoute(): StaticRoute {
+  return { destination: "", virtualMachine: "" };
+}
+
+export const StaticRoute: MessageFns<StaticRoute> = {
+  encode(message: StaticRoute, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.destination !== "") {
+      writer.uint32(10).string(message.destination);
+    }
+    if (message.virtualMachine !== "") {
+      writer.uint32(18).string(message.virtualMachine);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StaticRoute {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStaticRoute();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.destination = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.virtualMachine = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StaticRoute {
+    return {
+      destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
+      virtualMachine: isSet(object.virtualMachine)
+        ? globalThis.String(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? globalThis.String(object.virtual_machine)
+        : "",
+    };
+  },
+
+  toJSON(message: StaticRoute): unknown {
+    const obj: any = {};
+    if (message.destination !== "") {
+      obj.destination = message.destination;
+    }
+    if (message.virtualMachine !== "") {
+      obj.virtualMachine = message.virtualMachine;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StaticRoute>, I>>(base?: I): StaticRoute {
+    return StaticRoute.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StaticRoute>, I>>(object: I): StaticRoute {
+    const message = createBaseStaticRoute();
+    message.destination = object.destination ?? "";
+    message.virtualMachine = object.virtualMachine ?? "";
     return message;
   },
 };
@@ -659,7 +788,17 @@ export const FloatingAddress: MessageFns<FloatingAddress> = {
 };
 
 function createBaseRouterStatus(): RouterStatus {
-  return { phase: 0, message: "", exitNode: "", exitAddress: "", floatingAddresses: [], connectedPeers: [] };
+  return {
+    phase: 0,
+    message: "",
+    exitNode: "",
+    exitAddress: "",
+    floatingAddresses: [],
+    connectedPeers: [],
+    exitIpv6Address: undefined,
+    upstreamRoutes: [],
+    usesBgp: undefined,
+  };
 }
 
 export const RouterStatus: MessageFns<RouterStatus> = {
@@ -681,6 +820,15 @@ export const RouterStatus: MessageFns<RouterStatus> = {
     }
     for (const v of message.connectedPeers) {
       writer.uint32(50).string(v!);
+    }
+    if (message.exitIpv6Address !== undefined) {
+      writer.uint32(58).string(message.exitIpv6Address);
+    }
+    for (const v of message.upstreamRoutes) {
+      Route.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.usesBgp !== undefined) {
+      writer.uint32(72).bool(message.usesBgp);
     }
     return writer;
   },
@@ -746,6 +894,30 @@ export const RouterStatus: MessageFns<RouterStatus> = {
             message.connectedPeers.push(reader.string());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.exitIpv6Address = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.upstreamRoutes.push(Route.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.usesBgp = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -782,6 +954,21 @@ export const RouterStatus: MessageFns<RouterStatus> = {
         : globalThis.Array.isArray(object?.connected_peers)
         ? object.connected_peers.map((e: any) => globalThis.String(e))
         : [],
+      exitIpv6Address: isSet(object.exitIpv6Address)
+        ? globalThis.String(object.exitIpv6Address)
+        : isSet(object.exit_ipv6_address)
+        ? globalThis.String(object.exit_ipv6_address)
+        : undefined,
+      upstreamRoutes: globalThis.Array.isArray(object?.upstreamRoutes)
+        ? object.upstreamRoutes.map((e: any) => Route.fromJSON(e))
+        : globalThis.Array.isArray(object?.upstream_routes)
+        ? object.upstream_routes.map((e: any) => Route.fromJSON(e))
+        : [],
+      usesBgp: isSet(object.usesBgp)
+        ? globalThis.Boolean(object.usesBgp)
+        : isSet(object.uses_bgp)
+        ? globalThis.Boolean(object.uses_bgp)
+        : undefined,
     };
   },
 
@@ -805,6 +992,15 @@ export const RouterStatus: MessageFns<RouterStatus> = {
     if (message.connectedPeers?.length) {
       obj.connectedPeers = message.connectedPeers;
     }
+    if (message.exitIpv6Address !== undefined) {
+      obj.exitIpv6Address = message.exitIpv6Address;
+    }
+    if (message.upstreamRoutes?.length) {
+      obj.upstreamRoutes = message.upstreamRoutes.map((e) => Route.toJSON(e));
+    }
+    if (message.usesBgp !== undefined) {
+      obj.usesBgp = message.usesBgp;
+    }
     return obj;
   },
 
@@ -819,6 +1015,9 @@ export const RouterStatus: MessageFns<RouterStatus> = {
     message.exitAddress = object.exitAddress ?? "";
     message.floatingAddresses = object.floatingAddresses?.map((e) => FloatingAddress.fromPartial(e)) || [];
     message.connectedPeers = object.connectedPeers?.map((e) => e) || [];
+    message.exitIpv6Address = object.exitIpv6Address ?? undefined;
+    message.upstreamRoutes = object.upstreamRoutes?.map((e) => Route.fromPartial(e)) || [];
+    message.usesBgp = object.usesBgp ?? undefined;
     return message;
   },
 };

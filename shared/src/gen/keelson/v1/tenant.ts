@@ -264,7 +264,11 @@ export interface TenantResources {
     | number
     | undefined;
   /** Data of backups in all targets, in bytes before compression and deduplication. */
-  backupBytes?: bigint | undefined;
+  backupBytes?:
+    | bigint
+    | undefined;
+  /** IPv6 /64 prefixes from the routed ranges of external networks. */
+  routedPrefixes?: number | undefined;
 }
 
 export interface TenantResources_ClassStorageBytesEntry {
@@ -1013,6 +1017,7 @@ function createBaseTenantResources(): TenantResources {
     extended: {},
     outsideAddresses: undefined,
     backupBytes: undefined,
+    routedPrefixes: undefined,
   };
 }
 
@@ -1071,6 +1076,9 @@ export const TenantResources: MessageFns<TenantResources> = {
         throw new globalThis.Error("value provided for field message.backupBytes of type uint64 too large");
       }
       writer.uint32(104).uint64(message.backupBytes);
+    }
+    if (message.routedPrefixes !== undefined) {
+      writer.uint32(112).uint32(message.routedPrefixes);
     }
     return writer;
   },
@@ -1201,6 +1209,14 @@ export const TenantResources: MessageFns<TenantResources> = {
             message.backupBytes = reader.uint64() as bigint;
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.routedPrefixes = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1308,6 +1324,11 @@ export const TenantResources: MessageFns<TenantResources> = {
         : isSet(object.backup_bytes)
         ? BigInt(object.backup_bytes)
         : undefined,
+      routedPrefixes: isSet(object.routedPrefixes)
+        ? globalThis.Number(object.routedPrefixes)
+        : isSet(object.routed_prefixes)
+        ? globalThis.Number(object.routed_prefixes)
+        : undefined,
     };
   },
 
@@ -1370,6 +1391,9 @@ export const TenantResources: MessageFns<TenantResources> = {
     if (message.backupBytes !== undefined) {
       obj.backupBytes = message.backupBytes.toString();
     }
+    if (message.routedPrefixes !== undefined) {
+      obj.routedPrefixes = Math.round(message.routedPrefixes);
+    }
     return obj;
   },
 
@@ -1423,6 +1447,7 @@ export const TenantResources: MessageFns<TenantResources> = {
     message.backupBytes = (object.backupBytes !== undefined && object.backupBytes !== null)
       ? BigInt(object.backupBytes)
       : undefined;
+    message.routedPrefixes = object.routedPrefixes ?? undefined;
     return message;
   },
 };

@@ -26,6 +26,13 @@ import { decideCreateBalancer } from '../../../networks/load-balancer/balancer.t
 import { admitLoadBalancerSpec } from '../../../networks/load-balancer/resource.ts'
 import { admitNetworkSpec } from '../../../networks/network/admit.ts'
 import { decideCreateNetwork } from '../../../networks/network/network.ts'
+import { mayUseNetwork } from '../../../networks/network/records.ts'
+import {
+  isInRoutedRange,
+  networksWithPrefixFrom,
+  routedPrefixOf,
+  routedRangesOf,
+} from '../../../networks/network/routed-ranges.ts'
 import { admitRouterSpec } from '../../../networks/router/resource.ts'
 import { decideCreateRouter, decideUpdateRouter } from '../../../networks/router/router.ts'
 import { admitSecurityGroupSpec } from '../../../networks/security-group/resource.ts'
@@ -79,7 +86,7 @@ export function restoreNetworks(context: RestoreContext, vm: SavedVm): boolean {
   return isRecovery
 }
 
-/** Restores routers and load balancers, and the floating IP of a VM that replaces its source. */
+/** Restores routers and load balancers, and the floating IP and routes of a VM that replaces its source. */
 export function restoreRouting(
   context: RestoreContext,
   vm: SavedVm,
@@ -93,6 +100,11 @@ export function restoreRouting(
     const floating = floatingAddresses.find(({ virtualMachine }) => virtualMachine === vm.name)
     if (floating && replacement)
       restoreFloatingIp(context, router.name, replacement, floating.address)
+
+    const routes = router.spec.routes?.filter(({ virtualMachine }) => virtualMachine === vm.name)
+    if (replacement)
+      for (const { destination } of routes ?? [])
+        restoreRoute(context, router.name, replacement, destination)
   }
   if (replacement)
     for (const ip of vm.floatingIps ?? []) restoreReservedIp(context, ip, replacement, isRecovery)
@@ -138,8 +150,34 @@ function createNetwork(
   return decideCreateNetwork(state, {
     type: 'CreateNetwork',
     ...creationOf(context, 'network', saved),
-    spec: admitNetworkSpec({ ...saved.spec, vni: 0 }),
+    spec: admitNetworkSpec({ ...withAvailablePrefix(state, context, saved), vni: 0 }),
   })
+}
+
+/** A routed prefix may belong to another network by now, or to another site. */
+function withAvailablePrefix(
+  state: StateView,
+  { notes }: RestoreContext,
+  { name, spec, tenant }: SavedObject<NetworkSpec>,
+): NetworkSpec {
+  const { ipv6From, slaac: _, ...others } = spec
+  const prefix = routedPrefixOf(spec)
+  if (ipv6From === undefined || prefix === undefined) return spec
+
+  const subnets = spec.subnets.filter(({ cidr }) => cidr !== prefix)
+  const source = state.table('network').get(ipv6From)
+  if (!source || !mayUseNetwork(tenant, source) || routedRangesOf(source.spec, 6).length === 0) {
+    notes.add(`network "${name}" gets no IPv6 prefix, because "${ipv6From}" does not provide one`)
+    return { ...others, subnets }
+  }
+
+  const isTaken = networksWithPrefixFrom(state, ipv6From).some(
+    (one) => routedPrefixOf(one.spec) === prefix,
+  )
+  if (!isTaken && isInRoutedRange(source.spec, prefix)) return spec
+
+  notes.add(`${prefix} is not available, so network "${name}" gets another prefix`)
+  return { ...spec, subnets }
 }
 
 /** Creates something that the VM can boot without. A refusal becomes a note. */
@@ -206,6 +244,28 @@ function restoreFloatingIp(
       stamp: context.draft.stamp,
       name,
       spec: admitRouterSpec({ ...spec, exit: { ...spec.exit, floatingAddresses } }),
+      expectedResourceVersion: 0,
+    })
+  })
+}
+
+function restoreRoute(
+  context: RestoreContext,
+  name: string,
+  virtualMachine: string,
+  destination: string,
+): void {
+  attempt(context, `the route to ${destination}`, (state) => {
+    const { meta, spec } = state.table('router').get(name) ?? {}
+    if (!spec || (context.command.isTenant && meta?.tenant !== context.tenant))
+      refusePrecondition(`router "${name}" does not exist`)
+
+    const routes = [...(spec.routes ?? []), { destination, virtualMachine }]
+    return decideUpdateRouter(state, {
+      type: 'UpdateRouter',
+      stamp: context.draft.stamp,
+      name,
+      spec: admitRouterSpec({ ...spec, routes }),
       expectedResourceVersion: 0,
     })
   })

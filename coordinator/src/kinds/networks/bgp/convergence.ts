@@ -1,0 +1,58 @@
+/** Says why the routes of an external network are not announced as requested. */
+import type { StateView } from '../../../state/index.ts'
+import {
+  type Divergence,
+  OUTAGE_DELAY_MS,
+  type Problem,
+  SETUP_DELAY_MS,
+} from '../../common/convergence.ts'
+import { isOnline } from '../../common/lookup.ts'
+import type { NetworkRecord } from '../network/records.ts'
+import { speakerStatuses } from './speakers.ts'
+
+const NOT_ANNOUNCED: Problem = {
+  reason: 'BgpDown',
+  urgency: 'Now',
+  one: 'No node announces the routed ranges of network {}',
+  many: 'No node announces the routed ranges of {} networks',
+  isOutage: true,
+}
+const SESSION_DOWN: Problem = {
+  reason: 'BgpSessionDown',
+  urgency: 'Soon',
+  one: 'A BGP session of network {} is down',
+  many: 'BGP sessions of {} networks are down',
+}
+const ONE_SPEAKER: Problem = {
+  reason: 'BgpNotRedundant',
+  urgency: 'Soon',
+  one: 'Only one node announces the routed ranges of network {}',
+  many: 'Only one node announces the routed ranges of {} networks',
+}
+
+/** The most severe first. */
+export function bgpDivergences(state: StateView, network: NetworkRecord): readonly Divergence[] {
+  if (!network.spec.bgp || network.meta.deletionRequestedAt !== undefined) return []
+
+  const speakers = speakerStatuses(state, network)
+  const troubled = speakers.filter(({ message }) => message !== '')
+  const message = troubled
+    .slice(0, 3)
+    .map((speaker) => `${speaker.node}: ${speaker.message}`)
+    .join('; ')
+
+  if (!speakers.some(({ announcing }) => announcing)) {
+    const why = message || "no node matches its BGP node selector or has the network's bridge"
+    return [{ problem: NOT_ANNOUNCED, message: why, delayMs: OUTAGE_DELAY_MS }]
+  }
+
+  // An offline node has its own finding.
+  if (troubled.some(({ node }) => isOnline(state, node)))
+    return [{ problem: SESSION_DOWN, message, delayMs: OUTAGE_DELAY_MS }]
+
+  const hasOtherNodes = [...state.nodes.values()].filter(({ spec }) => !spec.witness).length > 1
+  if (speakers.length > 1 || !hasOtherNodes) return []
+
+  const why = `${speakers[0]!.node} is the only speaker; select more with --bgp-nodes`
+  return [{ problem: ONE_SPEAKER, message: why, delayMs: SETUP_DELAY_MS }]
+}
