@@ -4,6 +4,7 @@ import { type Agent, createAgent } from '@keelson/agent/agent'
 import { createMemoryLedger, type Ledger } from '@keelson/agent/ledger'
 import { simulateBridges } from '@keelson/agent/networks/bridges'
 import { networkModule } from '@keelson/agent/networks/ovn'
+import type { DriverContext } from '@keelson/agent/reconcile'
 import type { FakeReplicationNetwork, FakeReplicationNode } from '@keelson/agent/storage/drbd'
 import {
   createFakeDisk,
@@ -21,10 +22,12 @@ import { type Admission, enrollNodeCommand } from '@keelson/coordinator/kinds'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
 import type { Clock, Rng } from '@keelson/shared/runtime'
+import { createBgpDriver } from '../../agent/src/networks/bgp/driver.ts'
 import { findDevice } from './devices.ts'
 import { dataDrivers, SPARE_DISK_TOOLS, spareDiskInventory } from './drivers.ts'
 import type { Journal } from './journal.ts'
 import type { Network } from './network.ts'
+import { createFakeBird, type FakeBird } from './routing.ts'
 import type { PeerNetwork } from './vms/migration.ts'
 import { createVmNode, type VmNode } from './vms/node.ts'
 
@@ -84,6 +87,7 @@ export interface SimulatedHost {
   destroy(): void
   /** Its bridges: "name port port". */
   bridges(): Promise<string[]>
+  readonly bird: FakeBird
   /** What the agent is doing, for the story of a failed run. */
   story(): string
   /** Somebody removes the data of the newest snapshot; its uid, or undefined if there is none. */
@@ -112,6 +116,7 @@ export function createHost(options: HostOptions): SimulatedHost {
   const replicated = options.replication.host(name, disk)
   let ledger: Ledger = createMemoryLedger(name)
   const bridges = simulateBridges(DEVICES)
+  const bird = createFakeBird()
   /** Volumes somebody wrote to, by uid. */
   const marked = new Set<string>()
   /** What each snapshot held when it was taken, by uid. */
@@ -224,7 +229,7 @@ export function createHost(options: HostOptions): SimulatedHost {
           networkModule.simulated!({ node: name, links: DEVICES }),
           ...(options.hasAllDrivers
             ? [host.vms.driver(() => own.alive), ...dataDrivers(host, options.journal)]
-            : []),
+            : [(context: DriverContext) => createBgpDriver(bird, context)]),
         ],
         disks: inventory && SPARE_DISK_TOOLS,
         abilities: { replication: true, poolKinds: new Set(['FILE', 'FILE_THIN']) },
@@ -266,6 +271,7 @@ export function createHost(options: HostOptions): SimulatedHost {
       boots++
       note(`${name} rebooted`)
     },
+    bird,
     async bridges() {
       const seen = [...bridges.list().values()]
       return seen.flatMap(({ bridge }) =>

@@ -10,6 +10,7 @@ import { runUntilIdle } from './idle.ts'
 import { deleteLostNode, destroyNode } from './node-loss.ts'
 import { checkRecovery, watchReplicaRemovals } from './node-loss-checks.ts'
 import { type Expectations, request } from './request.ts'
+import { checkRouting } from './routing.ts'
 import { setUpWorld } from './set-up.ts'
 import { createUsers } from './users.ts'
 import { runClient } from './workload.ts'
@@ -87,7 +88,7 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
     if (waiting > 0) problems.push(`${waiting} clients still wait for an answer`)
     if (deadNode) problems.push(...(await recover(world, expectations, deadNode, fail)))
     problems.push(...checkWorld(world, expectations), ...users.problems())
-    problems.push(...(await checkBridges(world)))
+    problems.push(...(await checkBridges(world)), ...checkRouting(world))
     losses = await loseEverywhere(world, expectations, fail)
     problems.push(...checkLosses(world, losses))
   }

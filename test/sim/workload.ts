@@ -19,6 +19,7 @@ import { type Rng, sleep } from '@keelson/shared/runtime'
 import { useBridges } from './bridges.ts'
 import { useMachines } from './machines.ts'
 import { type Expectations, request } from './request.ts'
+import { useRouting } from './routing.ts'
 import type { World } from './world.ts'
 
 const GIB = 2 ** 30
@@ -108,6 +109,7 @@ async function step(
       bridges.map(({ name }) => name),
     )
   }
+  if (dice < 0.78) return useRouting(world, fresh)
   if (dice < 0.85) {
     const machines = mine.filter(({ kind, state }) => kind === 'machine' && state === 'present')
     const names = machines.map(({ name }) => name)
