@@ -7,15 +7,6 @@ import { FORMER_COMMANDS } from '../../cli/src/program/former-commands.ts'
 import { readSources } from '../tidy/index.ts'
 import { readPages } from './markdown.ts'
 
-/** Files whose messages still have former names. Do not add to this list. */
-const EXCEPTIONS = [
-  /^CHANGELOG\.md$/,
-  /^cli\/src\/commands\/network\/kind\.ts$/,
-  /^coordinator\/src\/kinds\/networks\/network\/port-allocation\.ts$/,
-  /^coordinator\/src\/kinds\/storage\/replica\/(busy|move-start|offline-move)\.ts$/,
-  /^coordinator\/src\/kinds\/storage\/snapshot\/rollback\.ts$/,
-]
-
 const commands = await Promise.all(
   nouns.map(async ({ load, name }) => listedCommands(name, await load())),
 )
@@ -39,7 +30,7 @@ it('finds no former name in the product or the manual', () => {
     .map(({ path, text }): [string, string] => [path, text])
 
   const found = [...sources, ...readPages()]
-    .filter(([path]) => !EXCEPTIONS.some((exception) => exception.test(path)))
+    .filter(([path]) => path !== 'CHANGELOG.md')
     .flatMap(([path, text]) => (text.match(FORMER) ?? []).map((name) => `${path}: ${name}`))
 
   expect(sources.length).toBeGreaterThan(500)

@@ -66,7 +66,7 @@ it('names the commands that end a move whose source is used by a VM in rescue mo
 
     await run('MoveReplica', { volume: 'web-root', fromNode, toNode: '', toPool: '' })
     const move = () => state().runningOperation('VolumeMove', 'volume/web-root')
-    await until(() => move()?.waiting?.remedy === 'keelson vm unrescue web')
+    await until(() => move()?.waiting?.remedy === 'keelson vm rescue disable web')
     await run('UnrescueVirtualMachine', { name: 'web' })
 
     await until(() => !state().runningOperation('VirtualMachineRescue', 'vm/web'))

@@ -21,11 +21,11 @@ type Action = (run: Run, first: string, second: string) => unknown
 const ACTIONS: readonly (readonly [RegExp, Action])[] = [
   [/^node confirm-off (\S+)$/, confirmOff],
   [/^node delete (\S+) --lost$/, deleteIfDestroyed],
-  [/^node restore (\S+)$/, (run, node) => send(run, 'RestoreNode', { node })],
+  [/^node resume (\S+)$/, (run, node) => send(run, 'RestoreNode', { node })],
   [/^operation cancel (\S+)$/, (run, name) => send(run, 'CancelOperation', { name })],
-  [/^vm move (\S+)(?: --(allow-restart|with-local-disks))?$/, moveVm],
+  [/^vm migrate (\S+)(?: --(allow-restart|with-local-disks))?$/, moveVm],
   [/^vm stop (\S+)$/, stopVm],
-  [/^vm unrescue (\S+)$/, (run, name) => send(run, 'UnrescueVirtualMachine', { name })],
+  [/^vm rescue disable (\S+)$/, (run, name) => send(run, 'UnrescueVirtualMachine', { name })],
   [
     /^vm delete (\S+) --force$/,
     (run, name) => send(run, 'DeleteVirtualMachine', { name, keepVolumes: false, force: true }),

@@ -107,7 +107,7 @@ it.each([
     tell(`exists ${connection}Timeout`)
     tell('exists -')
     const { list, stop } = await driver
-    const reported = () => list().get('volume-a').peers[0].connection
+    const reported = () => list()?.get('volume-a')?.peers[0]?.connection
 
     await clock.advance(90_000)
     expect(commands.at(-1)).toBe('drbdsetup disconnect data 1 --force=yes')

@@ -57,7 +57,7 @@ export const networkKind: Kind<Network> = {
       ['Segment', segment(network)],
       ['Bridges', spec?.bridgeMappings.map(bridgeText).join(', ') ?? ''],
       ['MTU', `${status?.mtuBytes ?? 0} bytes`],
-      ['Ports', `${status?.portCount ?? 0}, see keelson network ports ${meta?.name}`],
+      ['Ports', `${status?.portCount ?? 0}, see keelson network port list ${meta?.name}`],
       ['Eligible nodes', String(status?.reachableNodeCount ?? 0)],
       ['Names', spec?.domain ? `VM names resolve in ${spec.domain}` : ''],
       [

@@ -176,7 +176,7 @@ function exhausted(network: string, cidr: string, total: bigint): KeelsonError {
   return new KeelsonError(
     'RESOURCE_EXHAUSTED',
     `network "${network}" has no address left in ${cidr}: all ${total} are taken`,
-    { details: [`to list the allocations: keelson network ports ${network}`] },
+    { details: [`to list the allocations: keelson network port list ${network}`] },
   )
 }
 

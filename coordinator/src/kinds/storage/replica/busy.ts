@@ -105,14 +105,14 @@ export function attachedUser(
   }
 }
 
-/** The next command that gets a VM off its node. A plain `vm move` is refused for many VMs. */
+/** The next command that gets a VM off its node. A plain `vm migrate` is refused for many VMs. */
 export function commandToVacate({ meta: { name }, spec, status }: VirtualMachine): string {
-  if (status.rescue) return `keelson vm unrescue ${name}`
+  if (status.rescue) return `keelson vm rescue disable ${name}`
   if (spec.rules.pinned || spec.evictionPolicy === 'Block') return `keelson vm stop ${name}`
 
   const live = status.conditions.find(({ type }) => type === 'LiveMigratable')
-  if (live?.status !== 'False') return `keelson vm move ${name}`
+  if (live?.status !== 'False') return `keelson vm migrate ${name}`
 
   const flag = live.reason === 'Volumes' ? '--with-local-disks' : '--allow-restart'
-  return `keelson vm move ${name} ${flag}`
+  return `keelson vm migrate ${name} ${flag}`
 }

@@ -202,7 +202,9 @@ function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
       `volume "${meta.name}" is restricted to ${spec.nodes.join(', ')}`,
       {
         reason: 'not-placeable',
-        details: [`fix: keelson volume move ${meta.name} --from ${request.fromNode} --to NODE`],
+        details: [
+          `fix: keelson volume replica migrate ${meta.name} --node ${request.fromNode} --to NODE`,
+        ],
       },
     )
   return { ...volume, spec: { ...spec, nodes: [...spec.nodes, request.toNode] } }

@@ -44,7 +44,7 @@ export function requireOfflineMove(
     refuseVolume(
       volume,
       `is not replicated, and its PersistentVolume is bound to node ${node}`,
-      `fix: keelson volume move ${name} --from ${node} --to NODE, then recreate the PersistentVolume with that node affinity`,
+      `fix: keelson volume replica migrate ${name} --node ${node} --to NODE, then recreate the PersistentVolume with that node affinity`,
     )
 }
 

@@ -145,7 +145,7 @@ describe('an offline move', () => {
       ...['bound', claim].map((name) => `volume create ${name} --size 1GiB --nodes n1`),
     )
     const plan = await run('node drain n1 --dry-run')
-    expect(plan).toContain('keelson volume move bound --from n1 --to NODE')
+    expect(plan).toContain('keelson volume replica migrate bound --node n1 --to NODE')
     expect(plan).toContain('recreate the PersistentVolume')
     await complete('volume move bound --from n1 --to n2')
     expect(volume('bound').spec.nodes).toEqual(['n2'])
@@ -236,7 +236,9 @@ describe('a replicated volume with a snapshot', () => {
     expect(await attempt('node lose n2')).toContain('snapshot/s1')
     expect(await attempt('snapshot restore s1 --volume again')).toContain('offline nodes: n2')
     await complete('hello n2')
-    expect(await attempt('snapshot rollback s1')).toContain('keelson volume move data --from n2')
+    expect(await attempt('snapshot rollback s1')).toContain(
+      'keelson volume replica migrate data --node n2',
+    )
     await complete('node drain n2')
     expect(copies()).toEqual(['n3 Ready'])
     expect(await run('state operations')).toContain('n2 is empty')

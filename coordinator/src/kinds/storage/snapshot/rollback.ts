@@ -239,7 +239,7 @@ export function refuseRollback(
   const holder = snapshotCopies(snapshot)[0]?.node
   refuse(
     `the snapshot is on ${holder}, but not in the pool of any replica`,
-    `transfer it first: keelson volume move ${meta.name} --from ${holder}`,
+    `transfer it first: keelson volume replica migrate ${meta.name} --node ${holder}`,
     'or restore it to a new volume',
   )
 }
