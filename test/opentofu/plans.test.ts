@@ -114,6 +114,42 @@ it('sets and removes a description and display name', async () => {
   }
 })
 
+it('checks new resources together against a quota and the capacity', async () => {
+  await using own = await createWorkspace({ KEELSON_CONFIG: cluster.config })
+  const write = (quotaGib: number, count: number, size = '2GiB') =>
+    own.write(`${REQUIRED_PROVIDERS}
+      resource "keelson_tenant" "lab" {
+        name  = "lab"
+        quota = { storage_bytes = "${quotaGib}GiB" }
+      }
+      resource "keelson_volume" "data" {
+        count      = ${count}
+        name       = "data-\${count.index}"
+        tenant     = keelson_tenant.lab.name
+        size_bytes = "${size}"
+        replicas   = 1
+      }`)
+  async function expectRefusal(message: RegExp): Promise<void> {
+    const { code, stderr } = await own.run('plan')
+    expect(stderr.replace(/\s+/g, ' ')).toMatch(message)
+    expect(code).toBe(1)
+  }
+
+  // Each volume fits alone, and the tenant does not exist yet.
+  await write(5, 3)
+  await expectRefusal(/Error: Keelson would refuse this change .* quota/)
+
+  await write(5, 2)
+  await own.ok('apply')
+
+  // The third fits only because the same plan raises the quota.
+  await write(7, 3)
+  expect(await own.ok('apply')).not.toContain('Warning')
+
+  await write(2 ** 20, 1, '500TiB')
+  await expectRefusal(/Error: Keelson would refuse this change .* pool/)
+})
+
 it('holds for random changes', async () => {
   const rng = seededRng(SEED)
   const pick = <T>(values: readonly T[]): T => values[Math.floor(rng.next() * values.length)]!

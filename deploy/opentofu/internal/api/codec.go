@@ -31,6 +31,16 @@ func Encode(message protoreflect.MessageDescriptor, object Object) (*dynamicpb.M
 	return encoded, protojson.Unmarshal(text, encoded)
 }
 
+// RequestJSON returns a method's request as proto3 JSON, for a Struct in another request.
+func RequestJSON(method string, request Object) (string, error) {
+	encoded, err := Encode(methods[method].Input(), request)
+	if err != nil {
+		return "", err
+	}
+	text, err := protojson.Marshal(encoded)
+	return string(text), err
+}
+
 func objectJSON(message protoreflect.MessageDescriptor, object Object, at string) (Object, error) {
 	result := Object{}
 	chosen := map[protoreflect.OneofDescriptor]string{}

@@ -17,6 +17,8 @@ type Error struct {
 	Reason string
 	// Lines holds the message and the coordinator's hints.
 	Lines []string
+	// A refusal of CheckChanges that the real call may not get.
+	isTentative bool
 }
 
 func (e *Error) Error() string {
@@ -38,6 +40,30 @@ func HasReason(err error, reason string) bool {
 // IsUnanswered reports whether a call may or may not have taken effect.
 func IsUnanswered(err error) bool {
 	return HasCode(err, codes.Unavailable, codes.DeadlineExceeded, codes.Canceled)
+}
+
+// IsTentative reports whether the real call may succeed although its check was refused.
+func IsTentative(err error) bool {
+	var failure *Error
+	return errors.As(err, &failure) && failure.isTentative
+}
+
+// RefusalsIn returns the errors in a response of CheckChanges, by the index of their call.
+func RefusalsIn(response Object) map[int]error {
+	refusals := map[int]error{}
+	for _, refusal := range response.Objects("refusals") {
+		failure := &Error{
+			Code:        codes.Code(refusal.Int("code")),
+			Reason:      refusal.Text("reason"),
+			Lines:       []string{refusal.Text("error")},
+			isTentative: refusal["tentative"] == true,
+		}
+		for _, line := range AsList(refusal["details"]) {
+			failure.Lines = append(failure.Lines, line.(string))
+		}
+		refusals[int(refusal.Int("index"))] = failure
+	}
+	return refusals
 }
 
 func errorFrom(err error) *Error {

@@ -19,6 +19,8 @@ type kind struct {
 	holds string
 	// The only argument that changes the addresses in the status, if that has any.
 	addressedBy string
+	// A change can make room for VMs or volumes once the nodes have applied it.
+	addsCapacity bool
 
 	create func(request api.Object) call
 	update func(edit) []call
@@ -39,13 +41,13 @@ var volumes = &kind{
 
 var kinds = []*kind{
 	{message: "BackupTarget", isReady: isScanned},
-	{message: "Bridge", isReady: hasReadyPhase},
+	{message: "Bridge", addsCapacity: true, isReady: hasReadyPhase},
 	{message: "FloatingIp", holds: "its address", addressedBy: "network", observe: observeFloatingIP},
-	{message: "HardwareProfile"},
+	{message: "HardwareProfile", addsCapacity: true},
 	{message: "Image", isReady: hasReadyPhase},
 	{message: "LoadBalancer", addressedBy: "address"},
 	{message: "Network"},
-	{message: "Node", update: updateNode},
+	{message: "Node", addsCapacity: true, update: updateNode},
 	{message: "NotificationTarget"},
 	{message: "Router", addressedBy: "exit"},
 	{message: "Schedule"},
@@ -53,7 +55,7 @@ var kinds = []*kind{
 	{message: "Snapshot", holds: "its data", isReady: hasReadyPhase},
 	{message: "SshKey"},
 	{message: "StorageClass"},
-	{message: "StoragePool", holds: "its storage", isReady: hasReadyPhase},
+	{message: "StoragePool", holds: "its storage", addsCapacity: true, isReady: hasReadyPhase},
 	{message: "Tenant", create: createTenant},
 	{
 		message:     "VirtualMachine",

@@ -47,6 +47,9 @@ func (r managed) ModifyPlan(
 func (r managed) planCreate(
 	ctx context.Context, plan api.Object, resp *resource.ModifyPlanResponse,
 ) {
+	if r.addsCapacity {
+		r.cluster.rehearsal.mayGainRoom.Store(true)
+	}
 	if !hasUnknown(plan) && !r.isAdopted() && r.cluster.client != nil {
 		r.preview(ctx, resp, r.createCall(plan))
 	}
@@ -105,6 +108,10 @@ func (r managed) planUpdate(
 		if len(resp.RequiresReplace) == 0 {
 			calls = append(calls, r.specCalls(change)...)
 		}
+	}
+
+	if hasUnknown(r.specIn(config)) || (r.addsCapacity && len(calls) > 0) {
+		r.cluster.rehearsal.mayGainRoom.Store(true)
 	}
 
 	for _, one := range calls {

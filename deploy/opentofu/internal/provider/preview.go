@@ -17,6 +17,8 @@ import (
 func (r managed) preview(ctx context.Context, resp *resource.ModifyPlanResponse, calls ...call) {
 	for _, one := range calls {
 		_, err := r.cluster.dryRun(ctx, one)
+		err = r.cluster.rehearse(ctx, one, err)
+
 		// Other kinds also depend on resources that they do not name, such as a default target.
 		isIndependent := r.holds != "" && !r.cluster.namesPlanned(one.request)
 		isInvalid := api.HasCode(err, codes.InvalidArgument) && !api.HasReason(err, "ambiguous")
@@ -29,6 +31,10 @@ func (r managed) preview(ctx context.Context, resp *resource.ModifyPlanResponse,
 			report(&resp.Diagnostics, "Cannot call Keelson", err)
 		case isInvalid && isIndependent, api.HasReason(err, "protected"):
 			report(&resp.Diagnostics, "Keelson would refuse this change", err)
+		case isShortage(err) && r.cluster.rehearsal.isCertain(err):
+			resp.Diagnostics.AddError("Keelson would refuse this change", err.Error()+
+				"\n\nThis counts the changes that were planned before it. If another change makes room, "+
+				"add it to depends_on. Apply a deletion first, with -target.")
 		default:
 			resp.Diagnostics.AddWarning("Keelson would refuse this change now",
 				err.Error()+"\n\nThe apply will fail unless an earlier change resolves this.")
@@ -66,6 +72,9 @@ func (r managed) previewReplacement(
 	if item == nil || err != nil {
 		return err
 	}
+
+	// The apply deletes the old resource first, which frees its quota and capacity.
+	r.cluster.rehearsal.mayGainRoom.Store(true)
 
 	r.preview(ctx, resp, call{"Delete" + r.message, requestFor(item, nil)})
 	return refuseKeptVolumes(item, plan)

@@ -33,7 +33,8 @@ type cluster struct {
 	// The IDs that this run has created.
 	created sync.Map
 	// The names, without tenant or node, whose creation or change this run has planned so far.
-	planned sync.Map
+	planned   sync.Map
+	rehearsal rehearsal
 }
 
 // call is an API request that has not been sent yet.
