@@ -17,6 +17,7 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
+import { routingFields, routingSpec, SET_BGP_PASSWORD } from './network-routing.ts'
 import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
 
 const useKindOptions: UseOptions = () => {
@@ -110,6 +111,7 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
         hint: 'At most one IPv4 and one IPv6 subnet. A router uses the gateway address.',
         errorPattern: /subnet|overlap/,
       },
+      ...routingFields(spec),
       {
         name: 'share',
         label: 'Share with descendant tenants',
@@ -156,6 +158,7 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
   },
   specOf: (values, current) => ({
     ...(current?.spec ?? segmentOf(values)),
+    ...routingSpec(values, current?.spec),
     subnets: rowsOf(values.subnets).map((row) => subnetOf(row, current?.spec)),
     sharedWithChildren: values.share === 'yes',
     domain: values.domain || null,
@@ -174,5 +177,6 @@ export const CREATE_NETWORK: Action<Managed> = createAction(FORM)
 /** Actions on existing networks. */
 export const NETWORK_ACTIONS: readonly Action<Network>[] = [
   editAction(FORM),
+  SET_BGP_PASSWORD,
   deleteAction('network', deleteNetwork, () => 'no VM is attached'),
 ]

@@ -9,6 +9,7 @@ import { Conditions, Detail, History } from '../resource-list/index.ts'
 import { AddressUsage } from './address-usage.tsx'
 import { NetworkNodes } from './nodes.tsx'
 import { Ports } from './ports.tsx'
+import { Routing } from './routing.tsx'
 import { describeSegment, networkStatusLabel } from './state.ts'
 
 /** The selected network: its segment, addresses, nodes and attached VMs. */
@@ -39,11 +40,13 @@ function Parts({ of: network }: { readonly of: Network }) {
           ['DNS servers', dns.length > 0 ? dns.join(', ') : 'none'],
           ['Tenant', meta.tenant ?? 'administrator'],
           ...(spec.sharedWithChildren ? [['Shared', 'with descendant tenants'] as const] : []),
+          ...(spec.ipv6From ? [['IPv6 prefix', `routed through ${spec.ipv6From}`] as const] : []),
           ...(spec.isolatePorts ? [['VMs', 'reach only the gateway'] as const] : []),
           ...(spec.allowSpoofing ? [['Allowed sources', 'any address'] as const] : []),
         ]}
       />
       {spec.subnets.length > 0 && <Subnets of={network} />}
+      {status.routedRanges?.length ? <Routing of={network} /> : null}
       {status.portCount > 0 && <Ports of={meta.name} total={status.portCount} />}
       {status.nodes.length > 0 && <NetworkNodes of={status.nodes} />}
     </>

@@ -35,6 +35,7 @@ const IMMUTABLE_FIELDS: readonly Field[] = [
     placeholder: "The router's external network",
     useOptions: networkOptions((network) => !isExternal(network)),
   },
+  { name: 'ipv6', label: 'IPv6 virtual IP', kind: 'flag' },
 ]
 
 const PORT_COLUMNS: readonly Field[] = [
@@ -103,8 +104,8 @@ const FORM: ResourceForm<LoadBalancer, GetLoadBalancerResponse> = {
       initial: flagValue(!current?.spec.unchecked),
     },
   ],
-  specOf: ({ address, check, network, ports, router, selector }, current) => ({
-    ...(current?.spec ?? { router, network }),
+  specOf: ({ address, check, ipv6, network, ports, router, selector }, current) => ({
+    ...(current?.spec ?? { router, network, ipv6: ipv6 === 'yes' || null }),
     address,
     machineSelector: selector,
     ports: rowsOf(ports).map(({ port, protocol, target = '' }) => ({

@@ -16,7 +16,27 @@ import {
   type ResourceForm,
 } from '../../actions/index.ts'
 import { countWithNoun } from '../../format.ts'
-import { flagValue, isExternal, linesOf, listOf, networkOptions } from '../../forms/index.ts'
+import {
+  type Field,
+  flagValue,
+  isExternal,
+  linesOf,
+  listOf,
+  networkOptions,
+  rowsOf,
+  useVmOptions,
+} from '../../forms/index.ts'
+
+const ROUTE_COLUMNS: readonly Field[] = [
+  { name: 'destination', label: 'Destination', kind: 'text', required: true },
+  {
+    name: 'virtualMachine',
+    label: 'Through VM',
+    kind: 'choice',
+    required: true,
+    useOptions: useVmOptions,
+  },
+]
 
 const FORM: ResourceForm<Router, GetRouterResponse> = {
   kind: 'Router',
@@ -54,6 +74,16 @@ const FORM: ResourceForm<Router, GetRouterResponse> = {
       errorPattern: /^spec\.peers/,
     },
     {
+      name: 'routes',
+      label: 'Static routes',
+      kind: 'rows',
+      rowNoun: 'route',
+      columns: ROUTE_COLUMNS,
+      initial: JSON.stringify(current?.spec.routes ?? []),
+      hint: 'The VM forwards packets for the range, and may send from it.',
+      errorPattern: /^spec\.routes|route to/,
+    },
+    {
       name: 'snat',
       label: 'SNAT outbound traffic',
       kind: 'flag',
@@ -61,10 +91,14 @@ const FORM: ResourceForm<Router, GetRouterResponse> = {
       when: ({ external }) => external !== '',
     },
   ],
-  specOf: ({ external, networks, peers, snat }, current) => ({
+  specOf: ({ external, networks, peers, routes, snat }, current) => ({
     ...current?.spec,
     networks: linesOf(networks),
     peers: listOf(peers),
+    routes: rowsOf(routes).map(({ destination, virtualMachine }) => ({
+      destination,
+      virtualMachine,
+    })),
     exit: external
       ? { ...current?.spec.exit, network: external, keepSources: snat !== 'yes' }
       : null,

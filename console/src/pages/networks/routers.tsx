@@ -37,15 +37,32 @@ export const Routers = resourcePage({
 
 function Connections({ of: router }: { readonly of: Router }): JSX.Element {
   const {
-    spec: { peers = [] },
+    spec: { peers = [], routes = [] },
     status,
   } = router
+  const upstream = status.upstreamRoutes ?? []
   return (
     <>
       {status.message && <p class="note warn">{status.message}</p>}
       {status.floatingAddresses.length > 0 && (
         <Section title="Floating IPs without a reservation">
           <FloatingIpTable of={floatingIpsOf(router)} omit="Router" />
+        </Section>
+      )}
+      {routes.length > 0 && (
+        <Section title="Static routes">
+          <Facts
+            of={routes.map((route) => [route.destination, `through VM ${route.virtualMachine}`])}
+          />
+        </Section>
+      )}
+      {upstream.length > 0 && (
+        <Section
+          title={
+            status.usesBgp ? 'Routes announced by BGP' : 'Routes to add on the upstream router'
+          }
+        >
+          <Facts of={upstream.map(({ destination, nextHop }) => [destination, `via ${nextHop}`])} />
         </Section>
       )}
       {peers.length > 0 && (

@@ -37,6 +37,7 @@ const PLAIN: readonly Resource[] = [
   ['VMs', count, ({ virtualMachines }) => virtualMachines],
   ['Networks', count, ({ networks }) => networks],
   ['External addresses', count, ({ outsideAddresses }) => outsideAddresses],
+  ['Routed prefixes', count, ({ routedPrefixes }) => routedPrefixes],
 ]
 const GROUPS = [
   ['classStorageBytes', bytes],
