@@ -69,6 +69,12 @@
   versions: [systemd-container]
   leavesOut: The official images, DNF, the virtio channel
 
+- integration: Routed IPv6 in guests
+  suites: [routed-ipv6]
+  real: OVN; cloud-init, netplan and systemd-networkd in a Debian 13 container
+  versions: [systemd-container, ovn-central]
+  leavesOut: The official images, NetworkManager, Windows
+
 - integration: Node networks
   suites: [bridges, trial, networks]
   real: Open vSwitch, OVN, kernel datapath
