@@ -10,8 +10,10 @@ import { deriveDesiredState } from '@keelson/coordinator/nodes/dispatch'
 import type { DesiredItem } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { createSysReader } from '../../agent/src/hardware/sysfs/reader.ts'
 import { createBird } from '../../agent/src/networks/bgp/bird.ts'
 import { createBgpDriver } from '../../agent/src/networks/bgp/driver.ts'
+import { createPortCounters } from '../../agent/src/networks/ovn/port-counters.ts'
 import {
   createTestNodes,
   type Guest,
@@ -210,6 +212,22 @@ it('accepts IPv6 connections from outside only through a security group', async 
   expect(await arrivesFrom(upstream.outside, '2001:db8:100::99', db!, addressOf('db', 6))).toBe(
     false,
   )
+})
+
+it('counts IPv6 traffic at the gateway', async () => {
+  const { socket } = nodes.hosts[0]!.vswitch
+  const reader = { ...createSysReader('/'), exists: () => true, hostPath: () => socket }
+  const counters = createPortCounters(reader, systemClock)
+  const id = `${world.state.table('router').get('edge')!.meta.uid}/gateway`
+  async function sentBytes(): Promise<number> {
+    await counters.probe.ask()
+    return counters.take()!.ports.find((port) => port.id === id)!.sentBytes
+  }
+
+  const before = await sentBytes()
+  const flood = `for i in {1..100}; do printf %1000s >/dev/udp/${OUTSIDE.ipv6}/9; sleep 0.01; done`
+  await web!.run('bash', '-c', flood)
+  await expect.poll(sentBytes, { interval: 500 }).toBeGreaterThan(before + 100_000)
 })
 
 it('tells outside senders the MTU of the network', async () => {
