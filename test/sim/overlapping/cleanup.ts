@@ -29,10 +29,10 @@ export async function releaseVolumes({ admin, volumes, world }: Run): Promise<vo
 
   for (const { waiting } of world.state()?.runningOperations() ?? []) {
     const [, verb, name = '', flag] =
-      waiting?.remedy?.match(/^keelson vm (\w+) (\S+) ?(\S+)?$/) ?? []
+      waiting?.remedy?.match(/^keelson vm (migrate|rescue disable) (\S+) ?(\S+)?$/) ?? []
 
-    if (verb === 'unrescue') await admin.send('UnrescueVirtualMachine', { name })
-    if (verb === 'move') {
+    if (verb === 'rescue disable') await admin.send('UnrescueVirtualMachine', { name })
+    if (verb === 'migrate') {
       await admin.send('MoveVirtualMachine', {
         name,
         toNode: '',
