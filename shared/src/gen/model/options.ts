@@ -220,6 +220,7 @@ export const FIELD_REFERENCES = {
   RunScheduleRequest: {"name":"Schedule"},
   ScheduleSpec: {"sourceTenants":"Tenant","target":"BackupTarget"},
   SecurityRule: {"groups":"SecurityGroup"},
+  SetNetworkSecretsRequest: {"name":"Network"},
   SnapshotMoment: {"snapshots":"Snapshot"},
   SnapshotSpec: {"volume":"Volume"},
   SnapshotStatus: {"vmSnapshot":"VmSnapshot"},
