@@ -147,3 +147,63 @@ it('does not take a replica that was retired before the backup for a new writer'
     await wait(20_000)
     await run('AttachVolume', { ...ATTACH, node: other })
   }))
+
+it.each(['reports', 'is silent'])(
+  'keeps the writes that reach only a rebuilt replica, from a diskless primary that %s',
+  (primary) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { createVolume, faults, run, state, until, wait, world } = scenario
+      const status = () => state().volumes.get('v')!.status
+      await createVolume('v', { replicas: 2 })
+      const [earlier = '', peer = '', tiebreaker = ''] = status().replicas.map(({ node }) => node)
+      await run('AttachVolume', { ...ATTACH, node: earlier })
+      await wait(3_000)
+      const backup = world.disk.clone()
+
+      const reconnect = faults.isolate(earlier)
+      await until(() => status().replicas[0]!.phase === 'Deleting')
+      await wait(5_000)
+      const rebuilt = status().replicas.findLast(({ role }) => role === 'Diskful')!.node
+      await run('AttachVolume', { ...ATTACH, node: tiebreaker })
+      await wait(3_000)
+
+      // The rebuilt replica is still in sync when it reports to the restored coordinator.
+      const [letPrimaryReport] = [tiebreaker, peer].map(faults.cutControl)
+      faults.restore(backup)
+      await until(() => world.state()?.table('node').get(rebuilt)?.awaitsReport === undefined)
+      await wait(5_000)
+      faults.powerOff(peer)
+      await wait(5_000)
+
+      if (primary === 'reports') letPrimaryReport!()
+      else faults.powerOff(tiebreaker)
+      reconnect()
+      await wait(10_000)
+      faults.repair((nodes) => nodes.includes(peer))
+      await wait(30_000)
+
+      expect(status().conditions.map(({ type }) => type)).toContain(`UnrecordedWriter.${rebuilt}`)
+      expect(status().attachments).toBeUndefined()
+    }),
+)
+
+it('restarts a VM that had migrated to its tiebreaker, which was then unreachable for long', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { createVm, faults, guestsOf, isWriting, run, state, until, wait, world } = scenario
+    await createVm('web', 2)
+    const { replicas } = state().volumes.get('web-root')!.status
+    const toNode = replicas.find(({ role }) => role === 'TieBreaker')!.node
+    const backup = world.disk.clone()
+    await run('MoveVirtualMachine', { name: 'web', toNode })
+    await until(() => guestsOf('web')[0] === toNode)
+    await wait(3_000)
+
+    const reconnect = faults.isolate(toNode)
+    faults.restore(backup)
+    await wait(50_000)
+    const blocked = state().volumes.get('web-root')!.status.conditions
+    expect(JSON.stringify(blocked)).toContain(`${toNode} has not reported since the restore`)
+
+    reconnect()
+    await until(() => isWriting('web'))
+  }))

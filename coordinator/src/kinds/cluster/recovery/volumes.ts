@@ -46,7 +46,11 @@ export function decideRecoverReplica(
     const last = attached === node ? report : findReplica(stored, attached)
     const isObsolete =
       hasUnrecordedWriter(volume) || (attached === node && hasNewerEpoch(stored, node, report))
-    if (!isObsolete || last?.replication?.role === 'Primary') continue
+    const { quorum, role } = last?.replication ?? {}
+
+    // A primary without quorum writes nothing now, but would resume once it regains quorum.
+    const isInUse = role === 'Primary' && !(quorum === false && hasUnrecordedWriter(volume))
+    if (!isObsolete || isInUse) continue
 
     volume = withoutAttachment(volume, attached)
     draft.touchNode(attached)
@@ -91,8 +95,9 @@ function isKnownRetired(volume: Volume, node: string, report: ObservedReplica): 
 function unrecordedWriters(
   volume: Volume,
   node: string,
-  { disk, peers, quorum, role }: ReplicationState,
+  replication: ReplicationState,
 ): readonly string[] {
+  const { disk, peers, quorum, role } = replication
   const copies = dataReplicas(volume).map((one) => one.node)
 
   if (!copies.includes(node)) {
@@ -100,7 +105,8 @@ function unrecordedWriters(
       (one) => copies.includes(one.node) && !isLinked(one) && one.outOfSyncBytes > 0,
     )
     const isUnknownPrimary = role === 'Primary' && !findReplica(volume, node)
-    return isUnknownPrimary || (disk === 'UpToDate' && hasUnsent) ? [node] : []
+    const mayBeAhead = isUnknownPrimary || (disk === 'UpToDate' && hasUnsent)
+    return [...(mayBeAhead ? [node] : []), ...unrecordedCopiesInUse(volume, node, replication)]
   }
 
   // A peer that is out of reach may be writing, unless this node is, or has the quorum.
@@ -109,4 +115,24 @@ function unrecordedWriters(
     .filter((peer) => !findReplica(volume, peer.node))
     .filter((peer) => (isLinked(peer) ? peer.role === 'Primary' : !excludesOthers))
     .map((peer) => peer.node)
+}
+
+/**
+ * The unrecorded copies that take writes from a primary without a recorded copy. They are in sync
+ * now, but the primary writes on after this report, and may reach only them.
+ */
+function unrecordedCopiesInUse(
+  volume: Volume,
+  node: string,
+  { disk, peers, role }: ReplicationState,
+): readonly string[] {
+  const copies = dataReplicas(volume).map((one) => one.node)
+  const others = peers.filter((peer) => isLinked(peer) && !copies.includes(peer.node))
+  if (role !== 'Primary' && others.every((peer) => peer.role !== 'Primary')) return []
+
+  // Only its own report tells whether a retired replica's node has got a new one since.
+  const unrecorded = others.filter((peer) => findReplica(volume, peer.node)?.phase !== 'Deleting')
+  return [{ node, disk }, ...unrecorded]
+    .filter((one) => one.disk === 'UpToDate')
+    .map((one) => one.node)
 }

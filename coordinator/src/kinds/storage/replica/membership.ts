@@ -4,7 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import { type StateView, votersOf } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { replicasNewerThan } from './newer-data.ts'
@@ -91,12 +91,11 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
   }
 }
 
-/** After a restore, a silent node may have written since the backup. */
+/** After a restore, a silent node may have written since the backup, even without a disk. */
 function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | undefined {
-  const copies = dataReplicas(volume)
   const isAwaited = ({ node }: Replica): boolean =>
     state.table('node').get(node)?.awaitsReport === true
-  const node = copies.find(
+  const node = votersOf(state, volume).find(
     (one) => isAwaited(one) && !isConfirmedOff(state, volume, one.node),
   )?.node
   if (node === undefined) return undefined
