@@ -58,7 +58,7 @@ it.each([
   await ok(`${noun} create db ${flags}`)
   await ok(`${noun} protect db`)
   expect(await ok(`${noun} show db`)).toMatch(/Protection: +deletion/)
-  expect((await run(`${noun} delete db`)).stderr).toContain(`keelson ${noun} unprotect db`)
+  expect((await run(`${noun} delete db`)).stderr).toContain(`keelson ${noun} protection disable db`)
   for (const enabled of [false, true]) {
     const manifest = `${kind}: { meta: { name: db }, spec: { deletionProtection: ${enabled} } }`
     await ok('apply', manifest)

@@ -13,7 +13,10 @@ export function refuseProtected(
   const { name } = record.meta
   throw new KeelsonError('FAILED_PRECONDITION', `${noun} "${name}" has deletion protection`, {
     reason: 'protected',
-    details: [`to turn it off: keelson ${noun.toLowerCase()} unprotect ${name}`, ...alternatives],
+    details: [
+      `to turn it off: keelson ${noun.toLowerCase()} protection disable ${name}`,
+      ...alternatives,
+    ],
   })
 }
 

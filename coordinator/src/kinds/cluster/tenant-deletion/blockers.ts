@@ -40,7 +40,7 @@ function protection(state: StateView, { kind, meta, subject }: Item): Blocker | 
   if (!state.table(kind).get(meta.name)!.spec.deletionProtection) return undefined
   return {
     problem: `${subject} has deletion protection`,
-    remedy: `keelson ${kind === 'volume' ? 'volume' : 'vm'} unprotect ${meta.name}`,
+    remedy: `keelson ${kind === 'volume' ? 'volume' : 'vm'} protection disable ${meta.name}`,
     isProtected: true,
   }
 }
