@@ -86,6 +86,8 @@ export async function startExampleCluster(): Promise<ExampleCluster> {
     [/\$node|\$\(hostname.*?\)/, NODES[0]!],
     [/--sha256 \$SUM/, `--sha256 ${SHA256}`],
     [/--sha512 \$SUM/, `--sha512 ${SHA256}${SHA256}`],
+    // Simulated backup targets outlive their cluster, so each cluster needs its own location.
+    [/\/mnt\/offsite/, join(dirname(config), 'offsite')],
     [/THUMBPRINT/, 'A'.repeat(43)],
     [/~\/|\/var\/\w+\/(?=.*\.backup$)/g, './'],
   ]
