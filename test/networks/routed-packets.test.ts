@@ -278,7 +278,8 @@ it('connects two networks through a VM, which can send from no other range', asy
   await vpn!.run(
     'sh',
     '-ec',
-    `ip link add eth1 address ${status.interfaces[1]!.macAddress} mtu 1442 up type veth peer name vpn-2 netns ${vswitch.pid}
+    `ip link add eth1 address ${status.interfaces[1]!.macAddress} mtu 1442 up \
+      type veth peer name vpn-2 netns ${vswitch.pid}
     ethtool -K eth1 tx off
     ip address add ${addressOf('vpn', 4, 1)}/24 dev eth1
     echo 1 >/proc/sys/net/ipv4/ip_forward`,

@@ -1,7 +1,6 @@
 /** Clients that create and delete networks with routed prefixes, and what nodes must announce. */
 import { admitNetworkSpec } from '@keelson/coordinator/kinds'
 import type { NetworkSpec } from '@keelson/shared/model'
-import type { Bird } from '../../agent/src/networks/bgp/bird.ts'
 import { request } from './request.ts'
 import type { World } from './world.ts'
 
@@ -38,32 +37,6 @@ const PUBLIC = admitNetworkSpec({
     multihop: false,
   },
 })
-
-/** A BIRD that keeps its configuration while the agent restarts. */
-export interface FakeBird extends Bird {
-  /** "DESTINATION via NEXT_HOP", sorted. */
-  announced(): readonly string[]
-}
-
-/** Its sessions are established as soon as they are configured. */
-export function createFakeBird(): FakeBird {
-  let loaded = ''
-  return {
-    async ensure(config) {
-      loaded = config
-      const names = Array.from(config.matchAll(/^protocol bgp (\w+)/gm), ([, name]) => name!)
-      return new Map(names.map((name) => [name, { isEstablished: true, error: '' }]))
-    },
-    async remove() {
-      loaded = ''
-    },
-    announced: () =>
-      Array.from(
-        loaded.matchAll(/route (\S+) .*next_hop = ([^;]+)/g),
-        ([, to, via]) => `${to} via ${via}`,
-      ).sort(),
-  }
-}
 
 /** Creates a routed network with its router, or deletes such a pair. */
 export async function useRouting(world: World, fresh: string): Promise<void> {

@@ -16,7 +16,7 @@ import {
   physicalNetwork,
 } from './fields.ts'
 
-/** The capability of agents that filter routed IPv6 and source addresses, and know static routes. */
+/** The capability of agents that filter routed IPv6 and sources, and know static routes. */
 export const ROUTED_NETWORKS = 'routed-networks'
 
 const dhcp = v.object({

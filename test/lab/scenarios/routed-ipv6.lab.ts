@@ -1,6 +1,6 @@
 /**
- * A Debian 13 container with real cloud-init, netplan and systemd-networkd gets a routed IPv6 address
- * from real OVN, with the seed that a VM gets. The upstream router has static routes.
+ * A Debian 13 container with real cloud-init, netplan and systemd-networkd gets a routed IPv6
+ * address from real OVN, with the seed that a VM gets. The upstream router has static routes.
  */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -98,7 +98,8 @@ it.each(MODES)('gets its address and default route by $name', async ({ name }) =
   // The userspace datapath does not finish checksums that were left to the hardware.
   const { runner, vsctl } = nodes.hosts[0]!.vswitch
   const namespace = `${site.namespace}-${name}`
-  const connect = `ip link add ${name} up type veth peer eth0 address ${macAddress} netns ${namespace}
+  const connect = `ip link add ${name} up type veth peer eth0 \
+      address ${macAddress} netns ${namespace}
     ip netns exec ${namespace} ethtool -K eth0 tx off`
   await runner.run({ file: 'sh', args: ['-ec', connect], timeoutMs: 300_000 })
   vsctl(

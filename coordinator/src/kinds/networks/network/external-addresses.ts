@@ -1,4 +1,4 @@
-/** Allocates the addresses that routers, floating IPs and load balancers have on external networks. */
+/** Allocates the addresses of routers, floating IPs and load balancers on external networks. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Subnet } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
@@ -7,7 +7,7 @@ import { isInRoutedRange, routedRangesOf, takeFromRoutedRanges } from './routed-
 import { externalSubnet } from './routing.ts'
 import { ipv6SubnetOf } from './subnets.ts'
 
-/** Takes the requested address of a subnet, or the next free one. Raises as `chooseAddress` does. */
+/** Takes the requested address of a subnet, or the next free one. Raises like `chooseAddress`. */
 export function takeSubnetAddress(
   draft: Draft,
   name: string,

@@ -14,7 +14,7 @@ export function routersOfVm(draft: Draft, { status }: VirtualMachine): readonly 
   return [...new Set(names)].flatMap((name) => draft.get('router', name) ?? [])
 }
 
-/** FAILED_PRECONDITION if the VM in the draft has lost an interface that a floating IP or a route needs. */
+/** FAILED_PRECONDITION if the draft's VM has lost an interface that a floating IP or route uses. */
 export function requireFloatingIpInterfaces(draft: Draft, before: VirtualMachine): void {
   for (const router of routersOfVm(draft, before)) {
     checkFloatingIps(draft, router, before.meta.name)

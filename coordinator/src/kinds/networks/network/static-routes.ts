@@ -6,7 +6,7 @@ import type { RouterRecord } from './records.ts'
 
 type Records = Pick<Draft, 'get'>
 
-/** The VM's first address in a subnet of the router that has a gateway and the route's IP family. */
+/** The VM's first address of the route's IP family in a router's subnet with a gateway. */
 export function nextHopOf(
   { get }: Records,
   { spec }: RouterRecord,

@@ -86,7 +86,10 @@ export function restoreNetworks(context: RestoreContext, vm: SavedVm): boolean {
   return isRecovery
 }
 
-/** Restores routers and load balancers, and the floating IP and routes of a VM that replaces its source. */
+/**
+ * Restores routers and load balancers, and the floating IP and routes of a VM that replaces its
+ * source.
+ */
 export function restoreRouting(
   context: RestoreContext,
   vm: SavedVm,
