@@ -5,7 +5,7 @@ import { convergedReport, NODES } from '@keelson/coordinator/testing'
 import type { NetworkSpec, ObservedItem } from '@keelson/shared/model'
 import { presentSpecs } from '@keelson/shared/node-items'
 import { beforeEach, describe, expect, it } from 'vitest'
-import { bgpDivergences } from '../../coordinator/src/kinds/networks/bgp/convergence.ts'
+import { bgpDivergences } from '../../coordinator/src/kinds/networks/network/bgp-convergence.ts'
 import { routers } from '../../coordinator/src/kinds/networks/router/resource.ts'
 import {
   bridges,

@@ -5,9 +5,9 @@ import type { BgpSpec } from '@keelson/shared/node-items'
 import { createGrouping, type StateView, tunnelAddressOf } from '../../../state/index.ts'
 import { derivedUid } from '../../common/compose.ts'
 import type { TrackedOnNodes } from '../../common/on-nodes.ts'
+import { canSpeak, speakersOf } from '../network/bgp-speakers.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { upstreamRoutes } from '../network/upstream-routes.ts'
-import { canSpeak, speakersOf } from './speakers.ts'
 
 const routersByExternal = createGrouping<RouterRecord>(({ spec }) => spec.exit?.network ?? '')
 

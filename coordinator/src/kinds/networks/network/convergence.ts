@@ -9,7 +9,7 @@ import {
   SETUP_DELAY_MS,
 } from '../../common/convergence.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { bgpDivergences } from '../bgp/convergence.ts'
+import { bgpDivergences } from './bgp-convergence.ts'
 import { lacksRouting } from './routing-checks.ts'
 
 const SETUP_FAILED: Problem = {

@@ -3,7 +3,7 @@ import type { Condition, NetworkNode, NetworkSpec, SubnetUsage } from '@keelson/
 import { bridgeTo, reachingNodes } from '../../../placement/index.ts'
 import type { NetworkAllocations, StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
-import { speakerStatuses } from '../bgp/speakers.ts'
+import { speakerStatuses } from './bgp-speakers.ts'
 import { INTEGRATION_BRIDGE, type NetworkRecord } from './records.ts'
 import { routedRangeUsage } from './routed-ranges.ts'
 import { nodesNeeding } from './routing.ts'

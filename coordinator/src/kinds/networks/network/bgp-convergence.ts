@@ -7,8 +7,8 @@ import {
   SETUP_DELAY_MS,
 } from '../../common/convergence.ts'
 import { isOnline } from '../../common/lookup.ts'
-import type { NetworkRecord } from '../network/records.ts'
-import { speakerStatuses } from './speakers.ts'
+import { speakerStatuses } from './bgp-speakers.ts'
+import type { NetworkRecord } from './records.ts'
 
 const NOT_ANNOUNCED: Problem = {
   reason: 'BgpDown',

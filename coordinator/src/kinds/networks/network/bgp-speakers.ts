@@ -4,8 +4,8 @@ import { bridgeTo } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { hasLink } from '../network/physical.ts'
-import type { NetworkRecord } from '../network/records.ts'
+import { hasLink } from './physical.ts'
+import type { NetworkRecord } from './records.ts'
 
 /**
  * The speakers in order of name. Their health plays no part: the upstream router is configured with
