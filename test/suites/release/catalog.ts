@@ -15,7 +15,7 @@ const ALONE = Number.POSITIVE_INFINITY
 const WITHOUT_DRBD_9 = ['env', '--unset=LAB_DRBD9_KO']
 
 /** Each batch of seeds has its own record, so a check can stop between two, or span machines. */
-const SIMULATION = { batches: 6, seeds: 500, firstSeed: 14_001 }
+const SIMULATION = { batches: 6, seeds: 500, firstSeed: 17_001 }
 
 const LONG_RUNS: readonly Step[] = [
   ...Array.from({ length: SIMULATION.batches }, (_, index) => simulationBatch(index)),
