@@ -4,7 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { type StateView, votersOf } from '../../../state/index.ts'
+import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { replicasNewerThan } from './newer-data.ts'
@@ -12,6 +12,7 @@ import { writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas } from './preconditions.ts'
 import { mayStillWrite } from './safety-rule.ts'
 import { isConfirmedOff, isLostBy } from './unreachable-node.ts'
+import { mayHaveDisk } from './unrecorded-writers.ts'
 
 /** Why the voters cannot change, and the way out. */
 export interface MembershipObstacle {
@@ -95,9 +96,9 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
 function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const isAwaited = ({ node }: Replica): boolean =>
     state.table('node').get(node)?.awaitsReport === true
-  const node = votersOf(state, volume).find(
-    (one) => isAwaited(one) && !isConfirmedOff(state, volume, one.node),
-  )?.node
+  const node = volume.status.replicas
+    .filter(mayHaveDisk)
+    .find((one) => isAwaited(one) && !isConfirmedOff(state, volume, one.node))?.node
   if (node === undefined) return undefined
 
   return {

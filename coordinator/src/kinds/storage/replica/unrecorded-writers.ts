@@ -70,6 +70,7 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
   }
 }
 
-function mayHaveDisk({ phase, role }: Replica): boolean {
+/** Whether the replica has data, or is a tiebreaker that may have got some since the backup. */
+export function mayHaveDisk({ phase, role }: Replica): boolean {
   return role !== 'Diskless' && phase !== 'Deleting'
 }
