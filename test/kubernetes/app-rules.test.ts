@@ -224,7 +224,8 @@ it('deletes claims without an owner by label, unless the app is deleted with orp
   await ask('DELETE', pathOf('Etcd', 'deleted'))
   await ask('DELETE', `${pathOf('Etcd', 'orphaned')}?propagationPolicy=Orphan`)
   // What orphaning leaves while the garbage collector does not watch the operator's kind yet.
-  await ask('PATCH', `${CORE}/secrets/partly-root`, { metadata: { ownerReferences: null } })
+  const orphan = { metadata: { ownerReferences: null } }
+  expect((await ask('PATCH', `${CORE}/secrets/partly-root`, orphan)).status).toBe(200)
   await ask('DELETE', pathOf('Etcd', 'partly'))
   await expect.poll(async () => (await ask('GET', pathOf('Etcd'))).body.items, POLL).toEqual([])
   expect(await codeOf(`${claims}/deleted`)).toBe(404)

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { requeueDelayMs } from './controller.ts'
+import { createAppController, requeueDelayMs } from './controller.ts'
+import { readApps } from './index.ts'
 
 const BEGAN = Date.UTC(2026, 0, 1)
 const since = new Date(BEGAN).toISOString()
@@ -20,4 +21,22 @@ it.each([
 
 it('looks soon at an app of which nothing is known', () => {
   expect(requeueDelayMs({ metadata: { name: 'a' } }, BEGAN)).toBe(10_000)
+})
+
+it('applies nothing for an app whose deletion has not reached the cache', async () => {
+  const apps = await readApps(new URL('../../../../bundles/apps/', import.meta.url))
+  const metadata = { name: 'a', namespace: 'tenant-shop' }
+  const cache = { all: () => new Map([['tenant-shop/a', { metadata }]]), onChange: () => undefined }
+  const requested: string[] = []
+  const api = {
+    async get(_: unknown, key: string) {
+      requested.push(key)
+      return { metadata: { ...metadata, deletionTimestamp: since } }
+    },
+  }
+  const context = { api, objects: () => cache, now: () => BEGAN }
+
+  await createAppController(apps[0]!, context as never).reconcile('tenant-shop/a')
+
+  expect(requested).toEqual(['tenant-shop/a'])
 })

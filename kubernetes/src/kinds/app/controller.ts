@@ -189,9 +189,17 @@ export function createAppController(app: App, world: ControllerContext): Control
     },
     async reconcile(key) {
       await orders.listed
-      const order = orders.all().get(key)
-      if (!order) return undefined
-      if (order.metadata.deletionTimestamp) return finalize(key, order)
+      const cached = orders.all().get(key)
+      if (!cached) return undefined
+
+      // Only the watch is sure to have seen the orphan finalizer, so it decides on deletion.
+      if (cached.metadata.deletionTimestamp) return finalize(key, cached)
+
+      // The cache can lack a deletion or the last pass's status. Applying the objects again would
+      // give them back the owner that orphaning has removed.
+      const order = await world.api.get<Order>(kind, key)
+      if (!order || order.metadata.deletionTimestamp) return undefined
+
       try {
         return await keep(order)
       } catch (error) {
