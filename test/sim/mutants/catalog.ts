@@ -42,6 +42,7 @@ export const GUARDS = {
   findHolder: coordinator('vms/vm/live-migration'),
   whyNoQuorumFailover: coordinator('vms/vm/quorum-failover'),
   failoverDelayMs: coordinator('vms/vm/failover-delay', 0),
+  mayNeedParkedSource: coordinator('storage/replica/parked-source', false),
   isProtected: { file: 'coordinator/src/nodes/dispatch/held-deletions.ts', permit: false },
   startWatchdog: agent('vms/watchdog/watchdog', { isFenced: () => false, stop: () => undefined }),
   mayBePrimary: agent('storage/volumes/plan-resource', true),

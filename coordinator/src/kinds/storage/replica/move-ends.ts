@@ -3,6 +3,7 @@
 import { isDiskful, type Replica, type ReplicaMove, type Volume } from '@keelson/shared/model'
 import { type Draft, parkedNode, type StateView } from '../../../state/index.ts'
 import { crowdsDomain } from './move-target.ts'
+import { mayNeedParkedSource } from './parked-source.ts'
 import { dataReplicas } from './preconditions.ts'
 import { retireReplica } from './removal.ts'
 import { findReplica, touchNodes, withStatus } from './volume-record.ts'
@@ -58,7 +59,11 @@ export function undoMove(draft: Draft, volume: Volume): Volume {
 /** DRBD 8.4 disconnects the source during a move, so a source that stays has to resync. */
 export function withSourceOutdated(state: StateView, moving: Volume, ended: Volume): Volume {
   const discardingNode = parkedNode(state, moving)
-  return discardingNode === undefined ? ended : withStatus(ended, { discardingNode })
+
+  // The source may have the only copy of a write, so DRBD has to decide the direction.
+  if (discardingNode === undefined || mayNeedParkedSource(state, moving)) return ended
+
+  return withStatus(ended, { discardingNode })
 }
 
 /** A target outside `spec.nodes` replaces the listed node that has lost its replica. */

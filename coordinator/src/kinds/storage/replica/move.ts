@@ -41,6 +41,7 @@ import {
   withoutMove,
 } from './move-ends.ts'
 import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
+import { shouldReconnectSource } from './parked-source.ts'
 import { dataReplicas, isComplete } from './preconditions.ts'
 import { waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
@@ -226,11 +227,13 @@ function isSourceNeeded(state: StateView, volume: Volume): boolean {
   )
 }
 
-/** The target cannot be created, or the source has been put to use meanwhile. */
+/** The target cannot be created, or the source is needed or has been put to use meanwhile. */
 function whyPointless(state: StateView, volume: Volume): string | undefined {
   const { source, target } = findSourceAndTarget(volume)
   if (target.phase === 'Failed' && !wasProvisioned(target))
     return `${target.node}: ${target.message}`
+  if (shouldReconnectSource(state, volume))
+    return `${source.node} may have writes that the other replicas lack, so it stays; move it again`
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
   if (absencesCoveredBy(state, volume, target.node).length > 0) return undefined
   const user = !volume.status.move?.awaitsDetach && blockingUser(state, volume)

@@ -20,6 +20,7 @@ import { isOnline } from '../../common/lookup.ts'
 import { unsentBytes } from './connections.ts'
 import { whyMembershipFrozen, whyVoteNeeded } from './membership.ts'
 import { replicasNewerThan } from './newer-data.ts'
+import { shouldReconnectSource } from './parked-source.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { mayStillWrite } from './safety-rule.ts'
 import { isTransferred } from './transfer.ts'
@@ -69,6 +70,7 @@ export function whyNotRemovable(
       ? undefined
       : { problem: 'its transfer is incomplete' }
   if (isNew && !hasSynced(replica)) return whyVoteNeeded(state, volume)
+  if (isNew && shouldReconnectSource(state, volume)) return undefined
   if (canStartFromSnapshot(state, volume, others)) return undefined
   return (
     whyMembershipFrozen(state, volume) ??

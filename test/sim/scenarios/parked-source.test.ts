@@ -1,0 +1,75 @@
+/** DRBD 8.4 disconnects the source of a move, and cannot compare its data until the move ends. */
+import { expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+
+const ATTACH = { volume: 'v', sharedMs: 0, force: false }
+
+const statusOf = ({ state }: Scenario) => state().volumes.get('v')!.status
+
+/** Fails the writer's pool while its peer moves. Returns the nodes, and the pool's repair. */
+async function failPoolDuringMove(scenario: Scenario) {
+  const { createVolume, faults, host, run, until, wait } = scenario
+  await createVolume('v', { replicas: 2 })
+  const [source = '', writer = ''] = statusOf(scenario).replicas.map(({ node }) => node)
+  await run('AttachVolume', { ...ATTACH, node: writer })
+  await wait(3_000)
+
+  await run('MoveReplica', { volume: 'v', fromNode: source, toNode: '', toPool: '' })
+  const { toNode } = statusOf(scenario).move!
+  const reconnect = faults.cutLink(writer, toNode)
+  await wait(2_000)
+
+  host(writer).diskFaults = 1
+  await until(() => statusOf(scenario).replicas[1]!.phase === 'Failed')
+
+  const repair = (): void => {
+    host(writer).diskFaults = 0
+    reconnect()
+  }
+  return { repair, source, writer }
+}
+
+it('reconnects the source when no other replica is known to be current', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { run, until, wait } = scenario
+    const { repair, source, writer } = await failPoolDuringMove(scenario)
+    await wait(2_000)
+    await run('DetachVolume', { volume: 'v', node: writer })
+    await wait(2_000)
+
+    repair()
+    await until(() => !statusOf(scenario).move && statusOf(scenario).phase === 'Ready')
+    await until(() => statusOf(scenario).replicas.length === 2)
+
+    expect(statusOf(scenario).replicas.map(({ node }) => node)).toEqual([source, writer])
+    await run('AttachVolume', { ...ATTACH, node: source })
+    await wait(3_000)
+  }))
+
+it('does not give up the source when the move is cancelled in that state', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { run, until } = scenario
+    const { repair } = await failPoolDuringMove(scenario)
+
+    await run('CancelOperation', { name: statusOf(scenario).move!.operation })
+    expect(statusOf(scenario).discardingNode).toBeUndefined()
+
+    repair()
+    await until(() => statusOf(scenario).phase === 'Ready')
+  }))
+
+it('waits for the source to report after a restore', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVolume, faults, run, wait, world } = scenario
+    await createVolume('v', { replicas: 2 })
+    const source = statusOf(scenario).replicas[0]!.node
+    await run('MoveReplica', { volume: 'v', fromNode: source, toNode: '', toPool: '' })
+
+    // The move may have been cancelled since the backup, and the source written to.
+    faults.cutControl(source)
+    faults.restore(world.disk.clone())
+    await wait(60_000)
+
+    expect(statusOf(scenario).replicas[0]).toMatchObject({ node: source, phase: 'Unknown' })
+    expect(statusOf(scenario).move).toBeDefined()
+  }))
