@@ -54,7 +54,7 @@ export interface ResourceContext {
 }
 
 /** Longest time an effect is waited for; what takes longer is seen by the next call. */
-const SETTLE_MS = 3_000
+export const SETTLE_MS = 3_000
 
 /** Creates the resource's record if there is none. */
 export function ensureResourceContext(

@@ -183,6 +183,12 @@ function findWrongRole({ config, kernel }: ResourcePlanInput): PendingResourceSt
   return { step: 'demote', text: 'is primary, but is not to be used here' }
 }
 
+/** Whether DRBD has stopped trying to connect to a peer. */
+export function hasDropped(kernel: KernelResource | undefined, nodeId: number): boolean {
+  const peer = findPeer(kernel, nodeId)
+  return peer === undefined || peer.connection === 'StandAlone'
+}
+
 /**
  * StandAlone connections. A plain reconnect loses no data: after split brain, DRBD detects it again
  * and disconnects, until one side is set to discard its changes. That side must find its peer
@@ -202,10 +208,7 @@ function findUnconnected(situation: ResourcePlanInput): PendingResourceStep | un
     const text = 'has split-brain changes to discard'
     return isDue('discard') ? { step: 'discard', text } : undefined
   }
-  const given = wanted.filter((peer) => {
-    const known = findPeer(kernel, peer.nodeId)
-    return known === undefined || known.connection === 'StandAlone'
-  })
+  const given = wanted.filter(({ nodeId }) => hasDropped(kernel, nodeId))
   if (given.length === 0 || !isDue('connect')) return undefined
   const names = given.map(({ node }) => node).join(' and ')
   return { step: 'connect', text: `has dropped its connection to ${names}` }

@@ -2,20 +2,13 @@
 import { errorChain } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
-import type { DrbdContext } from './context.ts'
+import { type DrbdContext, SETTLE_MS } from './context.ts'
 import { reconnect } from './handshake.ts'
-import {
-  findHealthProblems,
-  type HealthHistory,
-  type HealthProblem,
-  type KernelResource,
-} from './kernel/index.ts'
-import { findPeer } from './plan.ts'
+import { findHealthProblems, type HealthHistory, type HealthProblem } from './kernel/index.ts'
+import { hasDropped } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
 const LOOK_MS = 30_000
-/** How long the kernel's events may lag behind a command. */
-const EVENT_MS = 3_000
 
 /**
  * Starts the checks. The returned function stops them and waits for a running recovery. A recovery
@@ -75,15 +68,16 @@ async function recover(
   problem: HealthProblem,
 ): Promise<void> {
   const { reconnecting, watch } = context
-  const isDropped = (): boolean => hasDroppedPeer(record, watch.find(record.name))
+  const isDropped = (): boolean =>
+    record.peers.some(({ nodeId }) => hasDropped(watch.find(record.name), nodeId))
 
   // Without this wait, the old connection would pass for the new one.
-  const awaitDrop = async (): Promise<void> => void (await watch.until(isDropped, EVENT_MS))
+  const awaitDrop = async (): Promise<void> => void (await watch.until(isDropped, SETTLE_MS))
 
   reconnecting.add(record.uid)
   try {
     await applyRemedy(context, record, problem, awaitDrop)
-    await watch.until(() => !isDropped(), EVENT_MS)
+    await watch.until(() => !isDropped(), SETTLE_MS)
   } finally {
     reconnecting.delete(record.uid)
   }
@@ -107,11 +101,4 @@ async function applyRemedy(
   await tools.setup(['down', name])
   await whileDisconnected()
   await tools.adm(files.pathOf(name), ['adjust', name])
-}
-
-function hasDroppedPeer({ peers }: ResourceRecord, kernel: KernelResource | undefined): boolean {
-  return peers.some(({ nodeId }) => {
-    const peer = findPeer(kernel, nodeId)
-    return peer === undefined || peer.connection === 'StandAlone'
-  })
 }
