@@ -12,6 +12,7 @@ it.each([
   ['network create a', 'spec.subnets[0].gateway: "b"', '--gateway: "b"'],
   ['network create a', 'spec.subnets[1].dhcp.dns_servers[0]: x', '--dns: x'],
   ['network create a', 'spec.bridge_mappings[0].node_selector: x', '--bridge: x'],
+  ['network update a', 'spec.routed_ranges[0]: x', '--routed-range: x'],
   ['bridge create a', 'spec.bonds[0].lacp: x', '--lacp: x'],
   ['bridge create a', 'spec.access_vlans: x', '--port: x'],
   ['network create a', 'spec: a token of "shop" may not', 'a token of "shop" may not'],

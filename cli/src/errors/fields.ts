@@ -18,6 +18,7 @@ const FLAGS: readonly (readonly [part: RegExp, flag: string])[] = [
   [/\bntp_servers\b/, '--ntp'],
   [/\bdhcp\.routes\b/, '--route'],
   [/\bsubnets\b/, '--subnet'],
+  [/\brouted_ranges\b/, '--routed-range'],
   [/\bdisplay_name\b/, '--display-name'],
   [/\bvcpus\b/, '--cpu'],
   [/\bmemory_bytes\b/, '--memory'],
