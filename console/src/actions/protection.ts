@@ -14,7 +14,8 @@ export function protectionActions(kind: 'vm' | 'volume'): readonly Action<Protec
     done: 'updated',
     appliesTo: ({ spec }) => Boolean(spec.deletionProtection) !== enabled,
     method: kind === 'vm' ? 'ProtectVirtualMachine' : 'ProtectVolume',
-    commandOf: ({ meta }) => cli(`${kind} ${enabled ? 'protect' : 'unprotect'}`, [meta.name]),
+    commandOf: ({ meta }) =>
+      cli(`${kind} protection ${enabled ? 'enable' : 'disable'}`, [meta.name]),
     async run({ meta: { name } }, _, dryRun) {
       const request = { name, enabled, dryRun }
       await (kind === 'vm'
