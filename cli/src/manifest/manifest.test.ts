@@ -51,6 +51,10 @@ describe('a file', () => {
       'volume: {meta: {name: a}, spec: {sizeBytes: 1GiX}}',
       'a.yaml: volume "a": spec.sizeBytes is the text "1GiX", not a number',
     ],
+    [
+      'volume: {meta: {name: a}, spec: {sizeBytes: 20}}',
+      'a.yaml: volume "a": sizeBytes: 20 has no unit, so it would be bytes; did you mean 20GiB?',
+    ],
   ])('%s is refused', async (text, message) => {
     await expect(parseManifests(text, 'a.yaml', NOUNS)).rejects.toThrow(message)
   })

@@ -153,15 +153,18 @@ function manifestOf(
   shown: string,
   {
     findFieldProblem,
+    findMissingUnit,
     expandEnumNames,
     resolveUnquoted,
     withPlainSizes,
   }: typeof import('@keelson/shared/fields'),
 ): Manifest {
   const message = `keelson.v1.${noun.resource}`
-  const plain = (withPlainSizes(message, resolveUnquoted(message, value)) ?? {}) as Values
+  const resolved = resolveUnquoted(message, value)
+  const plain = (withPlainSizes(message, resolved) ?? {}) as Values
   const { meta = {}, spec = {}, status: _, apiVersion: __, ...others } = plain
-  const problem = findFieldProblem(message, { meta, spec, ...others })
+  const problem =
+    findMissingUnit(message, resolved) ?? findFieldProblem(message, { meta, spec, ...others })
   const { name, labels, tenant } = (meta ?? {}) as Values
   const subject = `${shown}: ${noun.name}${name ? ` "${name}"` : ''}`
   if (problem !== undefined) throw usageError(`${subject}: ${problem}`)

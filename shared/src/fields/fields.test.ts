@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { expandEnumNames, findFieldProblem } from './index.ts'
+import { expandEnumNames, findFieldProblem, findMissingUnit } from './index.ts'
 
 const VM = 'keelson.v1.VirtualMachineSpec'
 const POLICY = 'keelson.v1.PlacementPolicy'
@@ -72,4 +72,15 @@ it('short words become those of the contract, wherever they stand', () => {
       { mode: 'GUARANTEE_MODE_WARN' },
     ],
   })
+})
+
+it.each([
+  [{ compute: { memoryBytes: 4 } }, /^memoryBytes: 4 has no unit.*did you mean 4GiB\?$/],
+  [{ compute: { memory_bytes: '2048' } }, /did you mean 2048MiB/],
+  [{ disks: [{ newVolume: { spec: { sizeBytes: 20 } } }] }, /^sizeBytes: .*did you mean 20GiB/],
+  [{ disks: [{ newVolume: { spec: { sizeBytes: 4096 } } }] }, /^$/],
+  [{ disks: [{ newVolume: { spec: { sizeBytes: '1KiB' } } }] }, /^$/],
+  [{ compute: { memoryBytes: 0 } }, /^$/],
+])('looks for a size without its unit in %j', (spec, problem) => {
+  expect(findMissingUnit(VM, spec) ?? '').toMatch(problem)
 })

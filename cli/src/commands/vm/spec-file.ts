@@ -23,8 +23,10 @@ export async function readSpec(directory: string, file: string): Promise<SpecFil
   const written = vm === undefined ? whole : partOf(vm, 'spec')
 
   const message = 'keelson.v1.VirtualMachineSpec'
-  const document = fields.withPlainSizes(message, fields.resolveUnquoted(message, written))
-  const problem = fields.findFieldProblem(message, document)
+  const resolved = fields.resolveUnquoted(message, written)
+  const document = fields.withPlainSizes(message, resolved)
+  const problem =
+    fields.findMissingUnit(message, resolved) ?? fields.findFieldProblem(message, document)
   if (problem !== undefined) throw usageError(`${file} is not a valid VM spec: ${problem}`)
   const spec = VirtualMachineSpec.fromJSON(fields.expandEnumNames(message, document))
 
