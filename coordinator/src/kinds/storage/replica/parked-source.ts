@@ -20,7 +20,7 @@ export function mayNeedParkedSource(state: StateView, volume: Volume): boolean {
 export function shouldReconnectSource(state: StateView, volume: Volume): boolean {
   if (!mayNeedParkedSource(state, volume)) return false
 
-  // A writer that loses its disk writes to the target alone, and may have done so since it reported.
+  // A writer that loses its disk writes to the target alone, perhaps since its last report.
   const { move, writers = [] } = volume.status
   if (writers.some(({ stage }) => stage !== 'Released')) return false
 
