@@ -12,7 +12,9 @@ const PROFILE = blockOn('docs/how-to/operate/hardware-profiles.md', 'name: rack-
 const DISK = '\0'.repeat(4096)
 
 /** By path. A file is written for the examples that name it, or its directory. */
-const FILES: Readonly<Record<string, string>> = {
+export type ExampleFiles = Readonly<Record<string, string | Uint8Array>>
+
+const FILES: ExampleFiles = {
   '.ssh/id_ed25519.pub': PUBLIC_KEY,
   'deploy.pub': PUBLIC_KEY,
   'id_ed25519.pub': PUBLIC_KEY,
@@ -31,6 +33,9 @@ const FILES: Readonly<Record<string, string>> = {
   'cache.yaml': blockOn('docs/how-to/kubernetes/apps.md', 'kind: Cache').replace('{ … }', '{}'),
   'db.yaml': POSTGRES,
   'operator/crds/none.yaml': '',
+  'platform.yaml': 'domain: example.org',
+  'postgres.yaml': 'size: 20Gi',
+  'values.yaml': 'cilium: { hubble: { enabled: true } }',
 
   'nas.key': 'ab'.repeat(32),
   'offsite.key': 'ab'.repeat(32),
@@ -57,7 +62,7 @@ const WEB_YAML: Readonly<Record<string, string>> = {
 export async function writeExampleFiles(
   directory: string,
   words: readonly string[],
-  more: Readonly<Record<string, string>>,
+  more: ExampleFiles,
 ): Promise<void> {
   const named = words.map((word) => word.replace(/^\.\/|\/$/g, ''))
   const web = WEB_YAML[words[words.indexOf('web.yaml') - 1] ?? ''] ?? ''

@@ -2,7 +2,9 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { examplesAt } from '../docs/example-sites.ts'
+import { expectSuccess, type Surroundings } from '../docs/run-example.ts'
 import { execute } from '../e2e/cluster.ts'
 import { until } from '../programs/index.ts'
 import { type ControlPlane, startControlPlane } from './control-plane.ts'
@@ -64,4 +66,39 @@ it('tells what there is, and writes what takes the tenants over', async () => {
   }
   expect(await suspended('suspend.sh')).toBe('true 5m')
   expect(await suspended('back.sh')).toBe('false 5m')
+})
+
+it('runs the examples that name a kubeconfig', async () => {
+  const { apply, directory, kubeconfig, server } = kubernetes
+  const namespace = 'cozy-system'
+  const labels = { 'keelson.io/bundle': 'paas-full' }
+  await apply(
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
+    {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'cozystack', namespace },
+      data: { 'bundle-name': 'paas-full', 'root-host': 'example.org' },
+    },
+    {
+      apiVersion: 'helm.toolkit.fluxcd.io/v2',
+      kind: 'HelmRelease',
+      metadata: { name: 'cert-manager', namespace, labels },
+      spec: { interval: '5m' },
+    },
+  )
+
+  vi.stubEnv('PATH', (await environment()).PATH)
+  onTestFinished(() => void vi.unstubAllEnvs())
+
+  const surroundings: Surroundings = {
+    site: 'kubernetes',
+    config: join(directory, 'config.yaml'),
+    clientConfigs: [kubeconfig],
+    localize: (line) =>
+      line
+        .replace(/(?<=--kubeconfig )\S+/, kubeconfig)
+        .replace('registry.example', new URL(server).host),
+  }
+  await expectSuccess(surroundings, await examplesAt('kubernetes'))
 })

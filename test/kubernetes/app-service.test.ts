@@ -5,6 +5,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { EXIT_CODES } from '../../cli/src/errors/index.ts'
+import { examplesAt } from '../docs/example-sites.ts'
+import { expectSuccess, prepare, runExample, type Surroundings } from '../docs/run-example.ts'
 import { until } from '../programs/index.ts'
 import { type Client, clientOf } from './app-client.ts'
 import { type Driver, startDriver } from './driver.ts'
@@ -144,6 +147,26 @@ it('deletes, after it was asked whether that can be', async () => {
     const { apps = [] } = await admin('ListApps', {})
     return apps.length === 0 ? true : undefined
   })
+})
+
+it('runs the examples of the app commands', async () => {
+  const config = join(driver.keelson.directory, 'config.yaml')
+  const surroundings: Surroundings = { site: 'apps', config, localize: (line) => line }
+  const { create, wait, other } = Object.groupBy(
+    await examplesAt('apps'),
+    (line) => /^app (create|wait) /.exec(line)?.[1] ?? 'other',
+  )
+  await expectSuccess(surroundings, create!)
+
+  await prepare(surroundings, `app create ${SPACE}/Postgres/db --set users.ann={} --no-wait`)
+  await until('its Secret', async () => (await admin('GetApp', DB)).app.status?.objects?.[0])
+  await expectSuccess(surroundings, other!)
+
+  // Without its operator, the database never becomes ready.
+  for (const line of wait!)
+    expect((await runExample(surroundings, line))?.code, line).toBe(EXIT_CODES.timedOut)
+
+  await prepare(surroundings, `app delete ${SPACE}/Postgres/db`)
 })
 
 const cli = (line: string) => driver.keelson.keelson(...line.split(' '))

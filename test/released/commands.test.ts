@@ -5,12 +5,8 @@ import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import type { Outcome } from '../../cli/src/testing/index.ts'
 import { helpExamples, parseCommand } from '../docs/command-lines.ts'
-import {
-  type ExampleCluster,
-  isBroken,
-  runExample,
-  startExampleCluster,
-} from '../docs/example-cluster.ts'
+import { type ExampleCluster, startExampleCluster } from '../docs/example-cluster.ts'
+import { isBroken, runExample } from '../docs/run-example.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 import type { RecordedCommand } from './commands.ts'
 import { hasCommit, releasedCli } from './released-cli.ts'

@@ -6,6 +6,8 @@ import type { Tier } from './parts.ts'
 
 const STDERR = 2
 
+/** Runs the examples of the help and the manual. */
+const EXAMPLES = 'test/docs/examples'
 /** Runs the demo tutorial and the Python example. */
 const WALKTHROUGHS = 'test/docs/walkthroughs'
 
@@ -43,7 +45,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   [
     'qemu-img',
     'qemu-utils',
-    ['test/e2e/import-export', 'agent/src/storage', ...BACKUPS, ...GUESTS],
+    [EXAMPLES, 'test/e2e/import-export', 'agent/src/storage', ...BACKUPS, ...GUESTS],
   ],
   [
     'etcd',
@@ -51,6 +53,7 @@ const COMMON_TOOLS: readonly Tool[] = [
     [
       'coordinator',
       'test/chaos',
+      'test/docs/servers',
       'test/e2e',
       'test/kubernetes',
       'test/opentofu',
@@ -66,8 +69,12 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['/usr/lib/python3/dist-packages/google/protobuf', 'python3-protobuf', [WALKTHROUGHS]],
   ['chromium', 'chromium', ['test/console', 'test/fencing/power']],
   ['promtool', 'prometheus', ['coordinator/src/telemetry/metrics', 'test/console/console']],
-  ['ssh-keygen', 'openssh-client', ['cli/src/commands/cloud-init']],
-  ['sshd', 'openssh-server', ['cli/src/servers', 'shared/src/exec', 'test/e2e', 'test/lab']],
+  ['ssh-keygen', 'openssh-client', ['cli/src/commands/cloud-init', EXAMPLES, 'test/docs/servers']],
+  [
+    'sshd',
+    'openssh-server',
+    ['cli/src/servers', 'shared/src/exec', EXAMPLES, 'test/e2e', 'test/lab'],
+  ],
   ['sudo', 'sudo', ['cli/src/servers']],
   ['ss', 'iproute2', ['cli/src/servers']],
 ]
