@@ -173,3 +173,27 @@ describe('what is written to a simulated volume', () => {
     expect(stateOf(first)!.peers.map(({ outOfSyncBytes }) => outOfSyncBytes)).toEqual([4096, 4096])
   })
 })
+
+it('replicates a write that a resync between two secondaries has interrupted', async () => {
+  const cluster = await useVolume(3, 0)
+  const { configs, hosts, network } = cluster
+
+  // Only n2 receives the write before n1 loses quorum. It then resyncs from n3.
+  network.dropPackets('n1', 'n3')
+  const write = hosts[0]!.kernel.write('v', 0, 'x')
+  await pass(cluster, 1)
+  network.setLink('n1', 'n2', false)
+  network.setLink('n1', 'n3', false)
+  await pass(cluster, 1)
+
+  network.setLink('n1', 'n2', true)
+  await pass(cluster, 1)
+  await write
+
+  // n3 can now get it only from n2.
+  hosts[0]!.kernel.powerOff()
+  await pass(cluster, 3)
+
+  const blocks = hosts.map((host, index) => host.contentOf(configs[index]!.disk!).get(0))
+  expect(blocks).toEqual(['x', 'x', 'x'])
+})

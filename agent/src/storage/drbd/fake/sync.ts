@@ -129,9 +129,23 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, changed: () 
 
 function copy(group: ReplicaGroup, { source, target }: FakeResync, dirt: DirtyBlocks): void {
   const content = new Map(copyContent(source.volume!.content, target.volume!.content, dirt))
-  // A write can reach the target before it reaches the source.
-  for (const { offset, text, applied } of group.writes)
-    if (applied.has(target)) content.set(offset, text)
+
+  for (const write of group.writes) {
+    const { applied, done, offset, primary, text } = write
+    if (!applied.has(target) || content.get(offset) === text) continue
+
+    // A write can reach the target before it reaches the source.
+    const isLinked = primary === target || linkBetween(group, primary, nodeOf(target))?.up
+    if (isLinked || reaches(write, source)) {
+      content.set(offset, text)
+      continue
+    }
+
+    // The resync overwrites it. The primary's bitmap still has the block for when it reconnects.
+    applied.delete(target)
+    done.delete(target)
+  }
+
   target.volume!.content = content
 }
 
