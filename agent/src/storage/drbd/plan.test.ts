@@ -190,6 +190,18 @@ it('gives way to another primary when the time of two is over', () => {
   expect(planResourceStep(left)?.step).toBe('demote')
 })
 
+it('reconnects a primary that cannot be demoted', () => {
+  const alone = 'Primary UpToDate; StandAlone'
+  const stepWithout = (...delayed: string[]) => {
+    const isDue = (step: string): boolean => !delayed.includes(step)
+    return planResourceStep(situation(alone, { primary: false }, { isDue }))?.step
+  }
+
+  expect(stepWithout()).toBe('yield')
+  expect(stepWithout('yield')).toBe('connect')
+  expect(stepWithout('yield', 'connect')).toBe('demote')
+})
+
 it('takes no role on a lease while it hears nobody', () => {
   const step = (state: string) =>
     planResourceStep(situation(state, { primary: true }, { twoPrimaries: true }))?.step

@@ -77,6 +77,7 @@ export function planResourceStep(situation: ResourcePlanInput): PendingResourceS
     findMissing(situation) ??
     findUnremembered(situation) ??
     findHandshake(situation) ??
+    findConnectBeforeDemotion(situation) ??
     findWrongRole(situation) ??
     findUnconnected(situation) ??
     findRefusedSync(situation) ??
@@ -181,6 +182,19 @@ function findHandshake({
 function findWrongRole({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
   if (config.replication.primary || kernel?.role !== 'Primary') return undefined
   return { step: 'demote', text: 'is primary, but is not to be used here' }
+}
+
+/**
+ * An open device cannot be demoted, and goes on writing. It must still reconnect, because only a
+ * comparison can prove that its replica is current.
+ */
+function findConnectBeforeDemotion(situation: ResourcePlanInput): PendingResourceStep | undefined {
+  const demotion = findWrongRole(situation)
+  const connection = demotion && findUnconnected(situation)
+  if (!demotion || connection?.step !== 'connect') return undefined
+
+  // A closed device is demoted first, because two primaries refuse each other.
+  return situation.isDue('yield') ? { ...demotion, step: 'yield' } : connection
 }
 
 /** Whether DRBD has stopped trying to connect to a peer. */
