@@ -73,3 +73,42 @@ it('waits for the source to report after a restore', () =>
     expect(statusOf(scenario).replicas[0]).toMatchObject({ node: source, phase: 'Unknown' })
     expect(statusOf(scenario).move).toBeDefined()
   }))
+
+it.each([
+  ['has reported', true],
+  ['is silent', false],
+])('keeps the newer writes of a restored source that %s', (_, reports) =>
+  runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
+    const { attempt, createVolume, faults, run, wait, world } = scenario
+    const move = (fromNode: string, toNode: string) =>
+      run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+    await createVolume('v', { replicas: 2 })
+    expect(statusOf(scenario).replicas.map(({ node }) => node)).toEqual(['n1', 'n2'])
+
+    faults.cutReplication('n3')
+    await move('n1', 'n3')
+    await wait(1_000)
+    const backup = world.disk.clone()
+    const { operation } = statusOf(scenario).move!
+    await run('CancelOperation', { name: operation })
+    await wait(10_000)
+
+    // The former source writes while the next move has disconnected the other replica.
+    faults.cutReplication('n4')
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await move('n2', 'n4')
+    await wait(3_000)
+
+    faults.cutLink('n1', 'n2')
+    const reconnect = reports ? undefined : faults.cutControl('n1')
+    faults.restore(backup)
+    await wait(10_000)
+    await run('CancelOperation', { name: operation })
+    reconnect?.()
+    await wait(10_000)
+
+    expect(statusOf(scenario).discardingNode).toBeUndefined()
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+    expect(refusal?.message).toMatch('outdated')
+  }),
+)

@@ -5,12 +5,14 @@
 import {
   isLinked,
   type ObservedReplica,
+  type Replica,
   type ReplicationState,
   type Volume,
 } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { withCurrent } from '../../storage/replica/current-replicas.ts'
+import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
 import {
   hasUnrecordedWriter,
   withUnrecordedWriter,
@@ -32,7 +34,7 @@ export function decideRecoverReplica(
   const stored = state.volumes.get(name)
   if (!stored) return draft.decision({ name })
 
-  let volume = withReportedRole(stored, node, report)
+  let volume = withoutBypassedReplicas(withReportedRole(stored, node, report), node, report)
   const writers =
     report.replication && !isKnownRetired(stored, node, report)
       ? unrecordedWriters(stored, node, report.replication)
@@ -76,6 +78,25 @@ function withReportedRole(volume: Volume, node: string, { replication }: Observe
   return withStatus(volume, {
     replicas: volume.status.replicas.map((one) => (one === own ? reported : one)),
   })
+}
+
+/**
+ * A replica that a node with data no longer has as its peer may have missed writes since the
+ * backup. DRBD keeps no bitmap for it, so no report would show that.
+ */
+function withoutBypassedReplicas(
+  volume: Volume,
+  node: string,
+  { replication }: ObservedReplica,
+): Volume {
+  const hasData = dataReplicas(volume).some((one) => one.node === node)
+  if (!hasData || !volume.status.initialized || replication?.disk !== 'UpToDate') return volume
+
+  const configured = [node, ...replication.peers.map((peer) => peer.node)]
+  const isBypassed = (one: Replica): boolean => isCurrent(one) && !configured.includes(one.node)
+  if (!dataReplicas(volume).some(isBypassed)) return volume
+
+  return withCurrent(volume, (one) => isCurrent(one) && !isBypassed(one))
 }
 
 /** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */

@@ -63,6 +63,9 @@ export function withSourceOutdated(state: StateView, moving: Volume, ended: Volu
   // The source may have the only copy of a write, so DRBD has to decide the direction.
   if (discardingNode === undefined || mayNeedParkedSource(state, moving)) return ended
 
+  // After a restore, only its first report tells whether it was in use since the backup.
+  if (state.table('node').get(discardingNode)?.awaitsReport) return ended
+
   return withStatus(ended, { discardingNode })
 }
 
