@@ -11,9 +11,6 @@ import { type Ask, createAsk } from './api.ts'
 import { writeControlPlaneFiles } from './control-plane-files.ts'
 import { kubernetesProgram } from './programs.ts'
 
-/** Trades memory for less garbage collection, above all while the API server loads CRDs. */
-const GO_RUNTIME = { GOGC: '400', GOMEMLIMIT: '1500MiB' }
-
 /** A process of the control plane. */
 export type Part = keyof ReturnType<typeof flagsOf>
 
@@ -70,8 +67,8 @@ export async function startControlPlane({
     const stages = part === 'kwok' ? ['--config', join(dirname(program), 'kwok.yaml')] : []
     const command = [program, ...flags[part], ...stages]
     const log = join(directory, `${part}.log`)
-    const args = ['-c', 'exec "$@" 2>>"$0"', log, ...command]
-    return () => void running.set(part, start('/bin/bash', args, GO_RUNTIME))
+    return () =>
+      void running.set(part, start('/bin/bash', ['-c', 'exec "$@" 2>>"$0"', log, ...command]))
   }
 
   const controlPlane: ControlPlane = {

@@ -9,8 +9,6 @@ import { type Activity, describeOutcome, describeProgress } from './summary.ts'
 
 /** What a part may need at most for each CPU that it keeps busy: three lab nodes. */
 const MEMORY_BYTES = 3 * 1024 ** 3
-/** Parts also wait for timers and for programs to start, so a load of 1 per CPU wastes time. */
-const LOAD_PER_CPU = 1.5
 const PROGRESS_INTERVAL_MS = 30_000
 
 /** How a caller follows and limits a run. */
@@ -27,8 +25,7 @@ export async function runParts<P extends Runnable>(
   parts: readonly P[],
   { mayStart, onEnd, print }: RunHooks<P>,
 ): Promise<Outcome[]> {
-  const memoryLimit = Math.floor(freemem() / MEMORY_BYTES)
-  const capacity = Math.max(1, Math.min(availableParallelism() * LOAD_PER_CPU, memoryLimit))
+  const cpus = Math.max(1, Math.min(availableParallelism(), Math.floor(freemem() / MEMORY_BYTES)))
   const outcomes: Outcome[] = []
   const active = new Map<Activity, Promise<void>>()
   const progress = {
@@ -66,7 +63,7 @@ export async function runParts<P extends Runnable>(
 
   for (;;) {
     const lost = lostPart(parts, progress)
-    const next = nextPart(parts, progress, capacity, mayStart)
+    const next = nextPart(parts, progress, cpus, mayStart)
 
     if (lost) {
       end(notRun(lost.name))
