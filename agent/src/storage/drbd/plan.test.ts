@@ -184,6 +184,7 @@ it('gives way to another primary when the time of two is over', () => {
     planResourceStep(situation(both, { primary: true }, change))?.step
   // Its configuration cannot change before that: the module refuses it.
   expect(step({ configHash: 'another' })).toBe('yield')
+  expect(step({ isDue: (name) => name !== 'tryDemote' })).toBe('yield')
   expect(step({ twoPrimaries: true })).toBe(undefined)
   expect(step({ configHash: 'another', isDue: () => false })).toBe(undefined)
   const left = situation(both, { primary: false }, { configHash: 'another' })
@@ -197,9 +198,9 @@ it('reconnects a primary that cannot be demoted', () => {
     return planResourceStep(situation(alone, { primary: false }, { isDue }))?.step
   }
 
-  expect(stepWithout()).toBe('yield')
-  expect(stepWithout('yield')).toBe('connect')
-  expect(stepWithout('yield', 'connect')).toBe('demote')
+  expect(stepWithout()).toBe('tryDemote')
+  expect(stepWithout('tryDemote')).toBe('connect')
+  expect(stepWithout('tryDemote', 'connect')).toBe('demote')
 })
 
 it('takes no role on a lease while it hears nobody', () => {

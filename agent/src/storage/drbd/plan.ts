@@ -29,6 +29,7 @@ export type StepName =
   | 'attach'
   | 'remember'
   | 'demote'
+  | 'tryDemote'
   | 'yield'
   | 'discard'
   | 'disconnect'
@@ -194,7 +195,7 @@ function findConnectBeforeDemotion(situation: ResourcePlanInput): PendingResourc
   if (!demotion || connection?.step !== 'connect') return undefined
 
   // A closed device is demoted first, because two primaries refuse each other.
-  return situation.isDue('yield') ? { ...demotion, step: 'yield' } : connection
+  return situation.isDue('tryDemote') ? { ...demotion, step: 'tryDemote' } : connection
 }
 
 /** Whether DRBD has stopped trying to connect to a peer. */

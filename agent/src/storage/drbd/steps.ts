@@ -33,6 +33,8 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   attach: (subject) => patiently(subject, 'attach', () => attach(subject)),
   remember: (subject) => subject.remember(findRecordUpdates(situationOf(subject)) ?? {}),
   demote,
+  // These two back off separately, so that a long-open device cannot prolong dual-primary mode.
+  tryDemote: (subject) => patiently(subject, 'tryDemote', () => giveWay(subject)),
   yield: (subject) => patiently(subject, 'yield', () => giveWay(subject)),
   discard: (subject) => patiently(subject, 'discard', () => discard(subject)),
   async disconnect(subject) {

@@ -68,6 +68,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
     return true
   },
   demote: (place) => setPrimary(place, false),
+  tryDemote: giveWay,
   yield: giveWay,
   promote: (place) => setPrimary(place, true),
   discard: (place) => reconnect(place, true),
