@@ -8,6 +8,7 @@ import {
   isCurrent,
 } from '../../../coordinator/src/kinds/storage/replica/preconditions.ts'
 import { checkMoments, lacksOnlyNodes } from '../checks.ts'
+import type { Cluster } from '../cluster.ts'
 import { volumesOn } from '../devices.ts'
 import type { SimulatedHost } from '../host.ts'
 import { missingWrites } from '../journal.ts'
@@ -101,7 +102,7 @@ function hasQuorumWithout({ world }: Run, volume: Volume | undefined, broken: st
 }
 
 /** Without faults, VMs run, operations end, and each replica has every acknowledged write. */
-export function checkRepaired(run: Run): string[] {
+export function checkRepaired(run: Cluster): string[] {
   const state = run.world.state()
   if (!state) return ['no coordinator serves']
 
@@ -127,7 +128,7 @@ export function checkRestored(run: Run): string[] {
     .map((vm) => `VM down after the restore: ${describeVm(vm)}`)
 }
 
-function checkVolume({ host, world }: Run, volume: Volume): string[] {
+function checkVolume({ host, world }: Cluster, volume: Volume): string[] {
   const { meta, status } = volume
   if (status.phase !== 'Ready' && !lacksOnlyNodes(world, volume)) {
     const replicas = status.replicas.map(
@@ -149,7 +150,7 @@ function checkVolume({ host, world }: Run, volume: Volume): string[] {
 }
 
 /** The VMs that should run and do not write. */
-function idleVms({ isWriting, world }: Run): VirtualMachine[] {
+function idleVms({ isWriting, world }: Cluster): VirtualMachine[] {
   return [...world.state()!.virtualMachines.values()].filter(
     ({ meta, spec }) =>
       spec.runPolicy === 'Always' &&

@@ -1,5 +1,6 @@
 /** DRBD 8.4 disconnects the source of a move, and cannot compare its data until the move ends. */
 import { expect, it } from 'vitest'
+import { checkRepaired } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
 
 const ATTACH = { volume: 'v', sharedMs: 0, force: false }
@@ -112,3 +113,36 @@ it.each([
     expect(refusal?.message).toMatch('outdated')
   }),
 )
+
+/** Starts a move from n1 to n3 beside a writer on n2, and waits for some changes of its record. */
+async function advanceMove(scenario: Scenario, changes: number) {
+  const { createVolume, run, until, wait } = scenario
+  await createVolume('v', { replicas: 2 })
+  await run('AttachVolume', { ...ATTACH, node: 'n2' })
+  await wait(2_000)
+  await run('MoveReplica', { volume: 'v', fromNode: 'n1', toNode: 'n3', toPool: '' })
+
+  for (let change = 0; change < changes && statusOf(scenario).move; change++) {
+    const before = statusOf(scenario)
+    await until(() => statusOf(scenario) !== before, 2)
+  }
+}
+
+it('has no split brain after the writer is destroyed at any step of a move', async () => {
+  for (let step = 0, isMoving = true; isMoving; step++) {
+    await runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
+      const { faults, run, until, wait, world } = scenario
+      await advanceMove(scenario, step)
+      isMoving = statusOf(scenario).move !== undefined
+
+      faults.destroy('n2')
+      await wait(10_000)
+      await run('ConfirmNodeOff', { node: 'n2', why: 'destroyed' })
+      await run('LoseNode', { node: 'n2', acceptDataLoss: true })
+
+      await until(() => checkRepaired(scenario).length === 0, 1_000)
+      expect(statusOf(scenario).replicas).toHaveLength(2)
+      expect(world.history().join('\n')).not.toMatch('SplitBrain')
+    })
+  }
+})
