@@ -1,4 +1,5 @@
 /** `make sim`: many seeds, or one with its history. */
+import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
@@ -13,6 +14,7 @@ const { values } = parseArgs({
     seed: { type: 'string' },
     seeds: { type: 'string', default: '100' },
     'fault-seconds': { type: 'string', default: '120' },
+    /** The first seed, or `commit` to derive it from the current commit. */
     from: { type: 'string', default: '1' },
     /** Seeds to run at a time, or 0 for one per CPU. */
     jobs: { type: 'string', default: '1' },
@@ -26,9 +28,10 @@ const { mix } = values
 if (!MIXES[mix]) throw new Error(`unknown mix "${mix}": use ${Object.keys(MIXES).join(' or ')}`)
 
 const faultSeconds = Number(values['fault-seconds'])
+const firstSeed = values.from === 'commit' ? seedOfCommit() : Number(values.from)
 const seeds =
   (values.seed ?? values.only)?.split(',').map(Number) ??
-  Array.from({ length: Number(values.seeds) }, (_, index) => Number(values.from) + index)
+  Array.from({ length: Number(values.seeds) }, (_, index) => firstSeed + index)
 const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 
 const neverStarted = new Set(Object.keys(OPERATIONS))
@@ -57,4 +60,10 @@ if (neverStarted.size > 0) print(`operations that no seed started: ${[...neverSt
 if (failed.length > 0) {
   print(`to see a history: make sim MIX=${mix} FAULT_SECONDS=${faultSeconds} SEED=${failed[0]}`)
   process.exitCode = 1
+}
+
+/** A fix changes the commit, so it is tested on other seeds than those that led to it. */
+function seedOfCommit(): number {
+  const commit = execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' })
+  return Number.parseInt(commit.slice(0, 7), 16)
 }

@@ -102,6 +102,7 @@
       long/simulation-4,
       long/simulation-5,
       long/simulation-6,
+      long/new-seeds,
       long/storage-simulation,
       long/mutants,
       long/status-simulation,

@@ -19,6 +19,7 @@ const SIMULATION = { batches: 6, seeds: 500, firstSeed: 17_001 }
 
 const LONG_RUNS: readonly Step[] = [
   ...Array.from({ length: SIMULATION.batches }, (_, index) => simulationBatch(index)),
+  longRun('new-seeds', `make sim FROM=commit SEEDS=${SIMULATION.seeds} JOBS=1`),
   longRun('storage-simulation', 'make sim MIX=storage SEEDS=200'),
   longRun('mutants', 'make sim-mutants'),
   {
