@@ -21,6 +21,12 @@ export const REPOSITORY = repositoryAccess(RECOVERY_KEY, 'volume-source')
 /** A target with manifests of version 1. It must never be regenerated. */
 export const STORED_TARGET = join(import.meta.dirname, 'testdata/version-1')
 
+/**
+ * The empty repositories of `STORED_TARGET`, with their master keys encrypted under scrypt's N=128
+ * instead of 32768. Deriving the usual key takes most of the CPU time of a short restic run.
+ */
+export const FAST_KEYS = join(import.meta.dirname, 'testdata/fast-keys')
+
 /** An uploaded snapshot. The backup has the same UID. */
 export interface TestBackup {
   readonly snapshotUid: string
@@ -131,15 +137,16 @@ export function createClient(node: TestNode, target: BackupTargetAccess): Backup
 /** Creates empty repositories from the stored keys, which saves restic's calibration of scrypt. */
 export async function seedTarget(
   put: (path: string, data: Buffer) => Promise<void>,
+  source: string = STORED_TARGET,
 ): Promise<void> {
-  for (const path of globSync(['*/config', '*/keys/*'], { cwd: STORED_TARGET }))
-    await put(path, await readFile(join(STORED_TARGET, path)))
+  for (const path of globSync(['*/config', '*/keys/*'], { cwd: source }))
+    await put(path, await readFile(join(source, path)))
 }
 
 /** `seedTarget` for a directory. */
-export function seedDirectory(location: string): Promise<void> {
+export function seedDirectory(location: string, source?: string): Promise<void> {
   return seedTarget(async (path, data) => {
     await mkdir(dirname(join(location, path)), { recursive: true })
     await writeFile(join(location, path), data)
-  })
+  }, source)
 }

@@ -13,7 +13,7 @@ import {
   mountTestFilesystem,
 } from '../../agent/src/storage/pools/file/testing.ts'
 import { startBackupCluster } from '../requests/backup-cluster.ts'
-import { createClient, REPOSITORY, seedDirectory } from './client.ts'
+import { createClient, FAST_KEYS, REPOSITORY, seedDirectory } from './client.ts'
 import { createTestNode, SOURCE } from './node.ts'
 import { createRealStore } from './real-store.ts'
 
@@ -62,7 +62,7 @@ it('restores every Ready backup after damage, whether a scan or a backup meets i
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-damage-'))
   const location = join(directory.path, 'target')
   const olderCopy = join(directory.path, 'older')
-  await seedDirectory(location)
+  await seedDirectory(location, FAST_KEYS)
   const xfs = await mountTestFilesystem('xfs')
   onTestFinished(() => xfs.unmount())
   const node = await createTestNode(await createFileHarness(xfs.directory, 'FILE_THIN'))

@@ -26,6 +26,7 @@ import {
 import {
   type BackupClient,
   createClient,
+  FAST_KEYS,
   REPOSITORY,
   seedDirectory,
   type TestBackup,
@@ -53,7 +54,7 @@ afterAll(() => xfs?.unmount())
 beforeEach(async () => {
   location = await mkdtemp(join(tmpdir(), 'keelson-target-'))
   await runTool('mount', '-t', 'tmpfs', '-o', 'size=16m', 'tmpfs', location)
-  await seedDirectory(location)
+  await seedDirectory(location, FAST_KEYS)
   harness = await createFileHarness(xfs.directory, 'FILE')
   node = await createTestNode(harness)
   client = createClient(node, { location })
