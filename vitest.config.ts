@@ -12,8 +12,12 @@ export default defineConfig({
     hookTimeout: 900_000,
     expect: { poll: { timeout: 300_000 } },
     setupFiles: ['test/suites/seed.ts'],
-    // The CLI prints local times.
-    env: { TZ: 'UTC' },
+    env: {
+      // The CLI prints local times.
+      TZ: 'UTC',
+      // Each thread and process that a test starts from source would strip its types again.
+      NODE_COMPILE_CACHE: `${import.meta.dirname}/node_modules/.cache/node`,
+    },
     // Loading the product anew for each file takes a fifth of the time.
     isolate: false,
     fsModuleCache: true,

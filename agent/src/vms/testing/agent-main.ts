@@ -2,6 +2,7 @@
  * Runs the VM driver as a process that tests can kill. It receives desired state and sends reports
  * as IPC messages.
  */
+import { flushCompileCache } from 'node:module'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { sameData } from '@keelson/shared/model'
@@ -12,6 +13,9 @@ import { isVmProcess } from '../process.ts'
 import { openVmRecordStore } from '../records.ts'
 import type { VmDriverDeps } from '../services.ts'
 import type { TestAgentInput, TestAgentReport } from './agent.ts'
+
+// Node.js would write the cache at exit, which a killed process never reaches.
+flushCompileCache()
 
 const node = JSON.parse(process.argv[2]!) as Omit<VmDriverDeps, 'runner'>
 const level = process.env.KEELSON_LOG_LEVEL === 'debug' ? 'debug' : 'silent'

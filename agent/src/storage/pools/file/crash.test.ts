@@ -37,6 +37,10 @@ const CHILD = `
   const { room, exec, options, pool, call: [method, ...args], killAt } = JSON.parse(process.argv[1])
   const { createFileDriver } = await import(room)
   const { createLocalRunner } = await import(exec)
+
+  // Node.js would write the cache at exit, which a killed process never reaches.
+  process.getBuiltinModule('node:module').flushCompileCache()
+
   let steps = 0
   const driver = createFileDriver({
     ...options,
@@ -56,7 +60,8 @@ async function killedAt(h: FileHarness, call: Call, killAt: number): Promise<voi
     killAt,
   }
   const args = ['--input-type=module', '-e', CHILD, JSON.stringify(task)]
-  const child = runner.run({ file: process.execPath, args, timeoutMs: 60_000 })
+  const env = { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? '' }
+  const child = runner.run({ file: process.execPath, args, env, timeoutMs: 60_000 })
   await expect(child).rejects.toThrow('was killed by SIGKILL')
 }
 
