@@ -2,7 +2,7 @@
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { until } from '../programs/index.ts'
+import { until, untilSlowly } from '../programs/index.ts'
 import { type EndToEnd, poolDirectory, startEndToEnd } from './cluster.ts'
 
 let cluster: EndToEnd
@@ -239,7 +239,7 @@ describe('faults', () => {
     })
     expect(back.subarray(0, MIB).equals(bytes)).toBe(true)
     cluster.coordinator = cluster.startCoordinator()
-    await until('the volume to be ready again', async () => {
+    await untilSlowly('the volume to be ready again', async () => {
       const shown = await cluster.keelson('volume', 'show', 'kept', '-o', 'json')
       return shown.code === 0 && shown.json().volume.status.phase === 'VOLUME_PHASE_READY'
         ? true
@@ -267,10 +267,10 @@ describe('faults', () => {
     cluster.agent = cluster.startAgent()
     const phase = async () =>
       (await cluster.keelson('pool', 'show', 'fragile', '-o', 'json')).json().storagePool.status
-    await until('the pool to fail', async () =>
+    await untilSlowly('the pool to fail', async () =>
       (await phase()).phase === 'STORAGE_POOL_PHASE_FAILED' ? true : undefined,
     )
-    await until('its volume to fail', async () => {
+    await untilSlowly('its volume to fail', async () => {
       const shown = await cluster.keelson('volume', 'show', 'onfragile', '-o', 'json')
       return shown.json().volume.status.phase === 'VOLUME_PHASE_FAILED' ? true : undefined
     })
@@ -286,7 +286,7 @@ describe('faults', () => {
     )
     expect(refused.code).toBe(3)
     await rename(`${path}-gone`, path)
-    await until('the pool to come back', async () =>
+    await untilSlowly('the pool to come back', async () =>
       (await phase()).phase === 'STORAGE_POOL_PHASE_READY' ? true : undefined,
     )
     expect((await cluster.keelson('volume', 'delete', 'onfragile', '--timeout', '60s')).code).toBe(
@@ -305,7 +305,7 @@ describe('faults', () => {
     await cluster.agent.stop('SIGKILL')
     await rm(join(snapshots, file))
     cluster.agent = cluster.startAgent()
-    const failed = await until('the snapshot to fail', async () => {
+    const failed = await untilSlowly('the snapshot to fail', async () => {
       const shown = await cluster.keelson('snapshot', 'show', 'lost', '-o', 'json')
       const { phase, replicas } = shown.json().snapshot.status
       return phase === 'SNAPSHOT_PHASE_FAILED' ? replicas[0].message : undefined
@@ -344,7 +344,7 @@ describe('faults', () => {
     ])
     expect(restored.stderr).toBe('')
     cluster.coordinator = cluster.startCoordinator()
-    await until('the volume to be there', async () => {
+    await untilSlowly('the volume to be there', async () => {
       const shown = await cluster.keelson('volume', 'show', 'kept', '-o', 'json')
       return shown.code === 0 && shown.json().volume.status.phase === 'VOLUME_PHASE_READY'
         ? true

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type StartedCluster, startCluster } from '../programs/cluster.ts'
-import { until } from '../programs/index.ts'
+import { untilSlowly } from '../programs/index.ts'
 import type { Ran } from './cluster.ts'
 
 let cluster: StartedCluster
@@ -23,7 +23,7 @@ async function nodesOf(kind: 'volume' | 'snapshot', name: string): Promise<strin
 }
 
 function untilVm(name: string, phase: string) {
-  return until(`VM ${name} to be ${phase}`, async () => {
+  return untilSlowly(`VM ${name} to be ${phase}`, async () => {
     const { status } = (await keelson(`vm show ${name}`)).virtualMachine
     return status.phase.endsWith(phase) ? status : undefined
   })
@@ -64,7 +64,7 @@ describe('a drain', () => {
       'vm create web --cpu 1 --memory 1GiB --disk 10GiB,image=os,replicas=1 --disk 1GiB,replicas=1',
     )
     const { disks, node } = await untilVm('web', 'RUNNING')
-    await until(
+    await untilSlowly(
       'the root disk',
       async () => !(await run('operation list')).stdout.includes('Running') || undefined,
     )

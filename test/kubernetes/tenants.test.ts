@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { type Tenant, TenantServiceService, VolumeServiceService } from '@keelson/shared/api'
 import { requestFor } from '@keelson/shared/contract'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { access, connect, type PlainClient, until } from '../programs/index.ts'
+import { access, connect, type PlainClient, until, untilSlowly } from '../programs/index.ts'
 import { type Driver, startDriver } from './driver.ts'
 import { claimOf } from './objects.ts'
 import { kubernetesProgram } from './programs.ts'
@@ -50,7 +50,7 @@ const kubectl = (...args: readonly string[]) => driver.kubernetes.kubectl(...arg
 
 /** Waits until kubectl prints what is expected. */
 async function shows(expected: RegExp, ...args: readonly string[]): Promise<string> {
-  return until(`${args.join(' ')} to show ${expected}`, async () => {
+  return untilSlowly(`${args.join(' ')} to show ${expected}`, async () => {
     const text = await kubectl(...args).catch(({ message }) => message as string)
     return expected.test(text) ? text : undefined
   })
@@ -161,7 +161,7 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
     [`group:tenant-acme-dev-web-x-${level}`, 'none'],
   ])
   expected.push(['account:tenant-acme', 'super-admin'], ['account:tenant-other', 'none'])
-  await until(
+  await untilSlowly(
     'the roles to have their rules',
     async () =>
       (await may('group:tenant-root-super-admin', 'tenant-root', levels['super-admin']!)) ||
@@ -268,7 +268,7 @@ it('shows tenants that were made in Keelson, which are changed there', async () 
   await keelson.call(deleteTenant, requestFor(deleteTenant, { name: 'made' }))
   await shows(/NotFound/, 'get', 'tenant', 'made', '-n', 'tenant-root')
   // What is in the namespace may be needed: its owner decides.
-  await until('the namespace to be free', () =>
+  await untilSlowly('the namespace to be free', () =>
     kubectl('delete', 'namespace', 'tenant-made').then(
       () => true,
       () => undefined,
@@ -355,7 +355,7 @@ it('leaves the group to Cozystack where that is', async () => {
   await shows(/GroupTaken.* is served by cozy-system\/cozystack-api/, 'get', 'events')
   await kubectl('delete', 'apiservice', name)
   const { apply } = driver.kubernetes
-  await until('the group to be back', () =>
+  await untilSlowly('the group to be back', () =>
     apply(tenantOf('tenant-root', 'back')).then(
       () => true,
       () => undefined,

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { DRIVER } from '@keelson/shared/csi'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { start, until } from '../programs/index.ts'
+import { start, untilSlowly } from '../programs/index.ts'
 import { type Driver, register, startDriver } from './driver.ts'
 import { type Claim, claimOf, podOf, snapshotOf } from './objects.ts'
 import { kubernetesProgram } from './programs.ts'
@@ -34,7 +34,7 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
   const made = (await keelson('volume', 'list', '-o', 'name')).stdout.trim().split('\n')
   expect(made).toEqual(volumes.map((name) => `volume/${name}`).sort())
   const use = '{.spec.nodeName} {.spec.source.persistentVolumeName} {.status.attached}'
-  await until('both volumes to be attached', async () => {
+  await untilSlowly('both volumes to be attached', async () => {
     const shown = await show(`{range .items[*]}${use}{"\\n"}{end}`, 'volumeattachment')
     return volumes.every((name) => shown.includes(`${node} ${name} true`)) || undefined
   })
@@ -65,7 +65,7 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
 
   await kubectl('delete', 'pod,pvc,volumesnapshot', '--all', PATIENCE)
   const left = () => kubectl('get', 'pv,volumesnapshotcontent,volumeattachment', '--output', 'name')
-  await until('nothing to be left', async () => (await left()) === '' || undefined)
+  await untilSlowly('nothing to be left', async () => (await left()) === '' || undefined)
   for (const kind of ['volume', 'snapshot'])
     expect((await keelson(kind, 'list', '-o', 'name')).stdout).toBe('')
   expect((await keelson('cluster', 'verify')).code).toBe(0)
@@ -83,7 +83,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
       JSON.stringify({ spec: { resources: { requests: { storage } } } }),
     )
   const hears = (name: string, message: RegExp) =>
-    until(`${name} to hear ${message}`, async () => {
+    untilSlowly(`${name} to hear ${message}`, async () => {
       const selector = `--field-selector=involvedObject.name=${name}`
       const events = await kubectl('get', 'events', selector, '-o', 'jsonpath={.items[*].message}')
       return message.test(events) || undefined
@@ -135,7 +135,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
   // What was made outlives its class, and can be deleted without it.
   await kubectl('delete', 'storageclass', 'now', 'early')
   await kubectl('delete', 'pvc', '--all', PATIENCE)
-  await until(
+  await untilSlowly(
     'nothing to be left',
     async () => (await kubectl('get', 'pv', '-o', 'name')) === '' || undefined,
   )
@@ -163,7 +163,7 @@ it('does what the manual says, with copies on simulated hosts', async () => {
   try {
     for (const name of ['sim-a-01', 'sim-b-01', 'sim-c-01']) {
       const place = ['--node', name, '--kind', 'FILE_THIN', '--path', '/pool']
-      await until(name, async () => {
+      await untilSlowly(name, async () => {
         const { code } = await keelson('pool', 'create', 'fast', ...place)
         return code === 0 || undefined
       })

@@ -6,9 +6,11 @@
 
 import { execFileSync, spawn } from 'node:child_process'
 import {
+  closeSync,
   copyFileSync,
   mkdirSync,
-  readFileSync,
+  openSync,
+  readSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -23,7 +25,7 @@ import { createScreenshotCapture, openConsoles } from '../../agent/src/vms/conso
 import { createVmDriver } from '../../agent/src/vms/driver.ts'
 import { createLibvirtNode, type LibvirtNode } from '../../agent/src/vms/testing/index.ts'
 import { startCluster } from '../programs/cluster.ts'
-import { temporaryDirectory, until } from '../programs/index.ts'
+import { temporaryDirectory, untilSlowly } from '../programs/index.ts'
 import { type Ask, askerOf } from './life.ts'
 
 /** One of the hosts. */
@@ -44,6 +46,15 @@ export interface GuestHosts extends AsyncDisposable {
   makeDevice(volume: string, content: string | { readonly sizeBytes: number }): void
   /** The number at the beginning of a volume; 0 for none. */
   countOn(volume: string): number
+}
+
+/** Reads only the first sector, because tests sample the count many times a second. */
+function readCount(file: string): number {
+  using cleanup = new DisposableStack()
+  const sector = Buffer.alloc(512)
+  readSync(cleanup.adopt(openSync(file, 'r'), closeSync), sector)
+
+  return Number.parseInt(sector.toString('latin1'), 10) || 0
 }
 
 /** Starts a coordinator and so many hosts. */
@@ -124,7 +135,7 @@ export async function startGuestHosts(
     }
     started.defer(host.powerCut)
     await host.boot()
-    await until(`${node} to run machines`, async () => {
+    await untilSlowly(`${node} to run machines`, async () => {
       const shown = await ask(`node show ${node}`).catch(() => undefined)
       return shown?.node.status.capabilities?.includes('machine') || undefined
     })
@@ -149,7 +160,7 @@ export async function startGuestHosts(
       loops.push(losetup('--find', '--show', file).trim())
       symlinkSync(loops.at(-1)!, place('devices', volume))
     },
-    countOn: (volume) => Number.parseInt(readFileSync(place(`${volume}.img`), 'latin1'), 10) || 0,
+    countOn: (volume) => readCount(place(`${volume}.img`)),
     [Symbol.asyncDispose]: () => all.disposeAsync(),
   }
 }

@@ -12,6 +12,7 @@ process.setMaxListeners(0)
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const LAST_WORDS_CHARACTERS = 400
+const SLOW_POLL_INTERVAL_MS = 500
 
 /** How to reach a coordinator. */
 export interface Access {
@@ -134,4 +135,9 @@ export async function until<T>(
     if (Date.now() > deadline) throw new Error(`waited ${timeoutMs} ms for ${what}${lastFailure}`)
     await delay(intervalMs)
   }
+}
+
+/** `until` for a check that starts a program, and would keep a CPU busy for the whole wait. */
+export function untilSlowly<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
+  return until(what, ask, undefined, SLOW_POLL_INTERVAL_MS)
 }
