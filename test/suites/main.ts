@@ -7,7 +7,7 @@ import { PARTS, type Part, TIERS } from './parts.ts'
 import { checkPrerequisites, installToolsOf } from './prepare.ts'
 import type { Outcome } from './run-part.ts'
 import { runParts } from './run-parts.ts'
-import { selectParts } from './select.ts'
+import { selectParts, shortParts } from './select.ts'
 import { describeTime, summarize } from './summary.ts'
 import { runTiers } from './tiers.ts'
 
@@ -22,7 +22,7 @@ const startedAt = Date.now()
 try {
   const inTiers = PARTS.filter(({ tier }) => values.tier.includes(tier))
   if (inTiers.length === 0) throw new Error(`--tier must be one of ${TIERS.join(', ')}`)
-  const eligible = values.short ? inTiers.filter(({ isLong }) => !isLong) : inTiers
+  const eligible = values.short ? shortParts(inTiers) : inTiers
   const parts = selectParts(eligible, values.only)
   if (parts.some(({ tier }) => tier !== 'test')) checkPrerequisites(parts)
   const outcomes = await runTiers(parts, { run: runTier, print })

@@ -13,6 +13,8 @@ export interface Part extends Runnable {
   readonly tier: Tier
   /** Left out of CI, which has a time limit. */
   readonly isLong?: boolean
+  /** If set, CI runs only these test files. The release check always runs the whole part. */
+  readonly coreTests?: readonly string[]
 }
 
 type Definition = Omit<Part, 'tier'>
@@ -67,6 +69,11 @@ function long(part: Definition): Definition {
   return { ...part, isLong: true }
 }
 
+/** The core files must not need a long part. */
+function longExcept(part: Definition, coreTests: readonly string[]): Definition {
+  return { ...part, coreTests }
+}
+
 /** A command that passes or fails as a whole. */
 function script(name: string, line: string, topics: string[], after: string[] = []): Definition {
   return { name, load: 1, topics, after, command: line.split(' ') }
@@ -84,10 +91,22 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     long(image(SERVER, ['--server'], [IMAGES])),
     long(image(ZFS, ['--zfs'], [IMAGES])),
     script(KUBERNETES, 'test/kubernetes/programs/get sidecars', []),
-    script(KINDS, 'test/kubernetes/programs/kinds/get', []),
-    tests('kubernetes', 0.9, [KUBERNETES, KINDS]),
-    tests('real pods', 1, [KUBERNETES]),
-    tests('guests', 0.9),
+    long(script(KINDS, 'test/kubernetes/programs/kinds/get', [])),
+    longExcept(tests('kubernetes', 0.9, [KUBERNETES, KINDS]), [
+      'test/kubernetes/chart.test.ts',
+      'test/kubernetes/csi.test.ts',
+      'test/kubernetes/monitoring.test.ts',
+      'test/kubernetes/operators.test.ts',
+      'test/kubernetes/tenants.test.ts',
+      'test/kubernetes/volumes.test.ts',
+    ]),
+    long(tests('real pods', 1, [KUBERNETES])),
+    longExcept(tests('guests', 0.9), [
+      'agent/src/vms/driver.test.ts',
+      'agent/src/vms/hypervisor.test.ts',
+      'agent/src/vms/libvirt/virsh.test.ts',
+      'test/machines/life.test.ts',
+    ]),
     long(lab('replicated', 0.9, ['storage', 'replication'], ZFS)),
     lab('drbd', 0.4, ['storage', 'replication']),
     lab('lvm', 0.5, ['storage']),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { PARTS } from './parts.ts'
-import { selectParts } from './select.ts'
+import { selectParts, shortParts } from './select.ts'
 
 const namesOf = (word: string) => selectParts(PARTS, word).map(({ name }) => name)
 
@@ -23,9 +23,21 @@ it('takes nothing but tests for a room without suites, and all tests of a named 
 })
 
 it('has no part in CI that depends on a long one', () => {
-  const short = PARTS.filter(({ isLong }) => !isLong)
+  const short = shortParts(PARTS)
   const dependencies = short.flatMap(({ after = [] }) => after)
   expect(short.map(({ name }) => name)).toEqual(expect.arrayContaining(dependencies))
+})
+
+it('runs all of the first tier in CI', () => {
+  const first = PARTS.filter(({ tier }) => tier === 'test')
+  expect(shortParts(first)).toEqual(first)
+})
+
+it.each(PARTS.filter(({ coreTests }) => coreTests))('runs the core of $name in CI', (part) => {
+  expect(shortParts([part])).toMatchObject([{ name: `${part.name} (core)`, tests: part.coreTests }])
+
+  // Vitest would silently ignore a file that has been renamed.
+  for (const file of part.coreTests!) expect(part.tests).toContain(file)
 })
 
 it('names the topics when nothing belongs to the word', () => {

@@ -1,5 +1,23 @@
-/** What `make test ONLY=word` means: a topic of suites, or a piece of the paths of tests. */
+/** Selects the parts of `make ci`, and of `make test ONLY=word`: a topic, or a piece of a path. */
 import type { Part } from './parts.ts'
+
+/** What CI runs. A part cut to its core is renamed, so that it cannot pass for the whole. */
+export function shortParts(parts: readonly Part[]): Part[] {
+  const short = parts.filter(({ isLong }) => !isLong)
+  const names = new Set(short.map(({ name }) => name))
+
+  return short.map((part) => {
+    const { after = [], coreTests, name } = part
+    if (!coreTests) return part
+
+    return {
+      ...part,
+      name: `${name} (core)`,
+      tests: coreTests,
+      after: after.filter((needed) => names.has(needed)),
+    }
+  })
+}
 
 /** The parts that belong to `word`, as far as they do, and those that they need. */
 export function selectParts(parts: readonly Part[], word: string | undefined): readonly Part[] {

@@ -21,9 +21,17 @@ it('runs every lab scenario and operator suite', () => {
 it.each([
   ['test', PARTS.filter(({ tier }) => tier === 'test')],
   ['integration', PARTS.filter(({ tier }) => tier === 'integration')],
-  ['ci', PARTS.filter(({ isLong }) => !isLong)],
 ])('selects exactly the parts of make %s', (target, parts) => {
   expect(namesFor(target)).toEqual(parts.map(({ name }) => name))
+})
+
+it('selects the whole parts of make ci, also where CI runs only their core', () => {
+  const parts = PARTS.filter(({ isLong, topics }) => !isLong && topics.length > 0)
+
+  expect(selectSuites(steps, 'ci').map(({ name, tests }) => [name, tests])).toEqual(
+    parts.map(({ name, tests }) => [name, tests]),
+  )
+  expect(namesFor('ci')).toContain('kinds of KubeVirt')
 })
 
 it('selects by glob, with the builds that the suites need', () => {
