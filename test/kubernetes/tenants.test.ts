@@ -179,6 +179,30 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
   expect(await may('group:tenant-acme-dev-super-admin', 'tenant-acme', levels.view!)).toBe(false)
 })
 
+it('lets a suspended tenant and its descendants only read, until it is resumed', async () => {
+  const namespace = 'tenant-acme-dev-web'
+  const file = join(driver.kubernetes.directory, 'disk.json')
+  await writeFile(file, JSON.stringify({ ...tenantOf(namespace, 'disk'), kind: 'VMDisk' }))
+  const create = ['create', '--dry-run=server', '--filename', file]
+  const account = (name: string) => [`--as=system:serviceaccount:${name}:${name}`]
+  const admin = ['--as=somebody', `--as-group=${namespace}-super-admin`]
+  const conditions = ['get', 'tenant/web', '-n', 'tenant-acme-dev', '-o=jsonpath={.status}']
+
+  await driver.keelson.keelson('tenant', 'suspend', 'acme-dev', '--reason', 'unpaid')
+  await shows(/acme-dev.* is suspended \(unpaid\)/, ...conditions)
+  for (const user of [account('tenant-acme-dev'), account(namespace), admin]) {
+    await shows(/Forbidden/, ...create, ...user)
+    const rights = await kubectl('auth', 'can-i', '--list', '-n', namespace, ...user)
+    expect(rights).toMatch(/^\*\.apps\.cozystack\.io .*\[get list watch\]/m)
+    expect(rights).not.toMatch(/kubevirt\.io\/|update|patch|delete/)
+  }
+  expect(await kubectl(...create, ...account('tenant-acme'))).toMatch('created')
+
+  await driver.keelson.keelson('tenant', 'resume', 'acme-dev')
+  await shows(/^(?!.*Suspended)/, ...conditions)
+  await shows(/created/, ...create, ...admin)
+})
+
 it('shares one quota among claims, and concurrent volumes and child tenants', async () => {
   const { apply } = driver.kubernetes
   const part = 32n * MIB

@@ -16,6 +16,7 @@ import {
   createDualAttachController,
   createKubeVirtController,
   createVmAdoptionController,
+  createVmSuspensionController,
   reportKubeVirt,
 } from './kubevirt/index.ts'
 import {
@@ -95,6 +96,7 @@ export function createAllControllers(
     createDualAttachController(world),
     reportKubeVirt(world),
     createVmAdoptionController(world),
+    createVmSuspensionController(world),
     createClaimCleanupController(world),
   ]
 }

@@ -28,7 +28,9 @@ export const suspend: Verb = defineVerb({
     const request = { name, reason, stopVms, dryRun }
     const response = await client.call(TenantServiceService.suspendTenant, request)
     for (const vm of response.unaffectedVms)
-      session.progress.warn(`vm/${vm} keeps running, because libvirt is not its engine`)
+      session.progress.warn(
+        `vm/${vm} keeps running, because its engine is neither libvirt nor KubeVirt`,
+      )
     const vms = response.tenant?.status?.suspension?.stopVms ? 'shut down' : 'may run'
     const outcome = `${dryRun ? 'would be ' : ''}suspended; its VMs ${vms}`
     await session.print(

@@ -40,7 +40,7 @@ export const LIFECYCLE_ACTIONS: readonly Action<Tenant>[] = [
       const { unaffectedVms } = await callApi(suspendTenant, request)
       const effect = 'has only read access, as do its descendants'
       if (unaffectedVms.length === 0) return effect
-      return `${effect}; VMs of other engines than libvirt keep running: ${unaffectedVms.join(', ')}`
+      return `${effect}; VMs of third-party engines keep running: ${unaffectedVms.join(', ')}`
     },
   },
   {

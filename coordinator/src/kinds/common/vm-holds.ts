@@ -134,6 +134,11 @@ export function findUnreachableDisk(
     .find((volume) => !canReachVolume(state, vm, volume, node))
 }
 
+/** Whether the VM's engine stops it for a suspension. Third-party engines do not. */
+export function obeysSuspension(state: StateView, vm: VmRecord): boolean {
+  return ['libvirt', 'KubeVirt'].includes(engineOf(state, vm))
+}
+
 function ruleOf(kind: VmHoldKind): HoldRule {
   return RULES[kind]
 }
@@ -150,7 +155,7 @@ function isParked(state: StateView, vm: VmRecord): boolean {
 
 function bySuspension(state: StateView, vm: VmRecord): HoldCause | undefined {
   const suspension = suspensionOf(state, vm.meta.tenant)
-  if (!suspension?.stopVms || engineOf(state, vm) !== 'libvirt' || hasEnded(vm)) return undefined
+  if (!suspension?.stopVms || !obeysSuspension(state, vm) || hasEnded(vm)) return undefined
 
   const { reason, tenant } = suspension
   return {

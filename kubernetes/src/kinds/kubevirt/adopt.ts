@@ -14,7 +14,7 @@ import { type ClaimLookup, createClaimLookup, handleOf } from '../persistent-vol
 import { watchKubeVirt } from './engine.ts'
 import { isAdoptedVm } from './names.ts'
 import { type KubeVirtVm, VIRTUAL_MACHINES } from './objects.ts'
-import { toRunPolicy } from './strategy.ts'
+import { SUSPENDED_STRATEGY, toRunPolicy } from './strategy.ts'
 import { diskClaims, explicitSize, instanceTypeName } from './template.ts'
 
 /** The key for which it is looked whether there is an engine. */
@@ -34,9 +34,12 @@ export function createVmAdoptionController(world: ControllerContext): Controller
     const type = instanceTypeName(theirs)
     const size = type ? (await findType(api, type))?.spec : explicitSize(theirs)
     if (!size) return undefined
+
+    // A suspended VM keeps its run policy, and with it its reservation.
+    const runStrategy = theirs.metadata.annotations?.[SUSPENDED_STRATEGY]
     return {
       compute: instanceTypeToDemand(size),
-      runPolicy: toRunPolicy(theirs.spec),
+      runPolicy: toRunPolicy(runStrategy ? { runStrategy } : theirs.spec),
       // Its disks may be in use where it runs: they count when the coordinator knows where that is.
       disks: isPlaced ? disksOf(theirs, claimed()) : [],
     } satisfies DeepPartial<VirtualMachineSpec>

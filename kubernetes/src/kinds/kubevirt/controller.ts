@@ -7,6 +7,7 @@ import {
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { type KubeObject, keyOf } from '../../api-server/index.ts'
+import { areVmsSuspended } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson } from '../published/index.ts'
@@ -219,6 +220,13 @@ export function createKubeVirtController(
       if (deletionRequestedAt) return end(scene)
       if (!found || !(await isForKubeVirt(world, machine))) return AGAIN_MS
       await places.listed
+
+      // The suspension controller halts the VM, and applying its record would start it again.
+      if (await areVmsSuspended(world.cluster, key.split('/')[0]!)) {
+        if (seen && machine.status!.engine) await tell(scene, '')
+        return SOON_MS
+      }
+
       if (!isAdoptedVm(kubernetes)) return run(scene)
       if (!scene.instance || !places.mustStop(machine)) return seen && lead(scene)
       await tell(scene, 'the VM cannot be migrated live; its owner has to stop it')

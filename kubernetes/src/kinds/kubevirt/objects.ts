@@ -39,6 +39,7 @@ export interface KubeVirtCondition {
 export interface KubeVirtVm extends KubeObject {
   readonly spec: {
     readonly runStrategy?: string
+    readonly running?: boolean
     readonly template: {
       readonly metadata?: Pick<KubeObject['metadata'], 'annotations' | 'labels'>
       readonly spec: InstanceSpec

@@ -5,6 +5,9 @@ import type { KubeVirtVm } from './objects.ts'
 /** Annotation with the run strategy that Keelson applied last. */
 export const APPLIED_STRATEGY = 'keelson.io/run-strategy'
 
+/** Annotation with the run strategy that a VM gets back when its tenant is resumed. */
+export const SUSPENDED_STRATEGY = 'keelson.io/suspended-run-strategy'
+
 /** The run strategy that `virtctl start` or `virtctl stop` sets. */
 export type PowerRequest = 'Always' | 'Halted'
 
@@ -24,13 +27,19 @@ const POLICIES: Readonly<Record<string, RunPolicy>> = {
   Once: RunPolicy.RUN_POLICY_ONCE,
 }
 
-/** The run policy of an object. Older objects only have a boolean. */
-export function toRunPolicy(spec: {
+interface PowerFields {
   readonly runStrategy?: string
   readonly running?: boolean
-}): RunPolicy {
-  const strategy = spec.runStrategy ?? (spec.running === false ? 'Halted' : 'Always')
-  return POLICIES[strategy] ?? RunPolicy.RUN_POLICY_ALWAYS
+}
+
+/** The run strategy of an object. Older objects only have a boolean. */
+export function runStrategyOf({ running, runStrategy }: PowerFields): string {
+  return runStrategy ?? (running === false ? 'Halted' : 'Always')
+}
+
+/** The run policy of an object. */
+export function toRunPolicy(spec: PowerFields): RunPolicy {
+  return POLICIES[runStrategyOf(spec)] ?? RunPolicy.RUN_POLICY_ALWAYS
 }
 
 /** The same in the words of KubeVirt. */

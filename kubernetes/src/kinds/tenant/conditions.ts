@@ -2,6 +2,7 @@
  * Builds the status conditions that say whether a Tenant is ready, or what blocks its setup or
  * deletion.
  */
+import type { TenantSuspension } from '@keelson/shared/api'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { tenantObjectKey } from '../../cluster/index.ts'
 import type { ConditionInput } from '../apps-group/index.ts'
@@ -53,6 +54,14 @@ export function domainTakenCondition(
     'HostTaken',
     `host ${host} ${how} ${namespace}, which had it first: choose another spec.host`,
   )
+}
+
+/** Explains why the API server forbids the tenant's changes. */
+export function suspendedCondition({ reason, tenant }: TenantSuspension): ConditionInput {
+  const message =
+    `tenant "${tenant}" is suspended${reason && ` (${reason})`}, ` +
+    'and has read access until an administrator resumes it'
+  return { type: 'Suspended', status: 'True', reason: 'Suspended', message }
 }
 
 /** Fields of Cozystack's Tenant that no component of the bundles implements. */

@@ -3,7 +3,14 @@
  * status and handles its deletion.
  */
 import { finalizerNamed, NAMESPACES } from '../../api-server/index.ts'
-import { ROOT_NAMESPACE, tenantNameOf, tenantObjectKey } from '../../cluster/index.ts'
+import {
+  namespaceOf,
+  onSuspensionChange,
+  ROOT_NAMESPACE,
+  suspensionsOf,
+  tenantNameOf,
+  tenantObjectKey,
+} from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { updateObjectStatus } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
@@ -14,6 +21,7 @@ import {
   missingParentCondition,
   READY_CONDITION,
   refusalCondition,
+  suspendedCondition,
 } from './conditions.ts'
 import { KIND } from './definition.ts'
 import { findDomainConflict, namespaceOfTenant, resolveTenant, type Tenant } from './hierarchy.ts'
@@ -57,9 +65,14 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
     const record = cluster.tenants.all().get(tenantNameOf(namespace))
     // A change that is refused to a tenant takes nothing away from it.
     const isThere = !refusal || (record !== undefined && isRecordManagedBy(record, tenant))
-    const trouble = isThere ? await settler.settle({ ...seat, host }, lookBelow) : undefined
+
+    const [suspension] = suspensionsOf(cluster, namespace)
+    const resolved = { ...seat, host, suspendedFrom: suspension && namespaceOf(suspension.tenant) }
+    const trouble = isThere ? await settler.settle(resolved, lookBelow) : undefined
+
     const taken = clash && domainTakenCondition(seat.host, clash)
     const facts = [refusal ?? trouble ?? taken ?? READY_CONDITION, ...ignoredFieldNotes(tenant)]
+    if (suspension) facts.push(suspendedCondition(suspension))
     await updateObjectStatus(world, KIND, tenant, facts, { namespace, host })
     return refusal || trouble || taken ? SOON_MS : settler.dueMs(namespace)
   }
@@ -80,6 +93,9 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
     follow(lookAt) {
       look = lookAt
       look(tenantObjectKey(ROOT_NAMESPACE))
+      onSuspensionChange(cluster, () => {
+        for (const key of tenants.all().keys()) look(key)
+      })
       tenants.onChange((key) => {
         look(key)
         const parent = tenantObjectKey(key.split('/')[0]!)

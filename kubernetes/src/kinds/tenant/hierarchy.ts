@@ -38,6 +38,8 @@ export interface ResolvedTenant {
   /** Namespaces of those whose services it uses. */
   readonly services: Readonly<Partial<Record<Service, string>>>
   readonly schedulingClass: string
+  /** The namespace of the topmost suspended tenant, among this one and its ancestors. */
+  readonly suspendedFrom?: string | undefined
 }
 
 /** Tenants by "namespace/name". */

@@ -81,16 +81,33 @@ function modulesOf({ namespace, services }: ResolvedTenant): readonly TenantOwne
   }))
 }
 
-/** Who has a right over a tenant has it over all tenants below. */
-function binding({ ancestors, namespace }: ResolvedTenant, level?: AccessLevel): InstallManifest {
-  const line = [...ancestors, namespace]
-  const subjects = line.map((one) =>
-    level === undefined
-      ? { kind: 'ServiceAccount', name: one, namespace: one }
-      : { apiGroup: RBAC, kind: 'Group', name: `${one}-${level}` },
-  )
+function binding(tenant: ResolvedTenant, level?: AccessLevel): InstallManifest {
   const name = tenantRoleName(level)
   const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name }
-  const object = { metadata: { name, namespace }, roleRef, subjects }
+  const subjects = subjectsOf(tenant, level)
+  const object = { metadata: { name, namespace: tenant.namespace }, roleRef, subjects }
   return { kind: BINDINGS, object }
+}
+
+/** A tenant's rights extend to its descendants. While it is suspended, it can only view. */
+function subjectsOf(tenant: ResolvedTenant, level?: AccessLevel): readonly object[] {
+  const { ancestors, namespace, suspendedFrom } = tenant
+  const line = [...ancestors, namespace]
+  const activeCount = suspendedFrom ? line.indexOf(suspendedFrom) : line.length
+
+  // An admission policy would not do: consoles and `virtctl start` never pass through admission.
+  const active = line.slice(0, activeCount).map((one) => subjectOf(one, level))
+  if (level !== 'view') return active
+
+  const demoted = line
+    .slice(activeCount)
+    .flatMap((one) => [undefined, ...ACCESS_LEVELS].map((former) => subjectOf(one, former)))
+  return [...active, ...demoted]
+}
+
+/** The tenant's group for a level, or its service account. */
+function subjectOf(namespace: string, level?: AccessLevel): object {
+  return level === undefined
+    ? { kind: 'ServiceAccount', name: namespace, namespace }
+    : { apiGroup: RBAC, kind: 'Group', name: `${namespace}-${level}` }
 }

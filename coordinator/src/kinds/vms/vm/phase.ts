@@ -66,7 +66,11 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   const { engine, node } = status
   if (meta.deletionRequestedAt !== undefined) return 'Deleting'
   if (node === '') return needsPlacement(spec) ? 'Pending' : 'Stopped'
-  if (!engine && isWithheld(state, vm)) return 'Stopped'
+
+  // An agent stops reporting a withheld VM, whereas KubeVirt reports it as stopped.
+  const isHalted = !engine || (engine.name === 'KubeVirt' && engine.phase === 'Stopped')
+  if (isHalted && isWithheld(state, vm)) return 'Stopped'
+
   // An operation has halted it, and keeps its reservation.
   if (!needsPlacement(spec) && !isOnNode(vm)) return 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'

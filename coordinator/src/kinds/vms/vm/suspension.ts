@@ -1,7 +1,7 @@
 /** Lists the VMs that are withheld from their nodes, and those that a suspension cannot stop. */
 import { isWithin, type VirtualMachine } from '@keelson/shared/model'
-import { createSelection, engineOf, type StateView } from '../../../state/index.ts'
-import { LIBVIRT } from './libvirt.ts'
+import { createSelection, type StateView } from '../../../state/index.ts'
+import { obeysSuspension } from '../../common/vm-holds.ts'
 
 const withheld = createSelection(
   ({ status }: VirtualMachine) =>
@@ -17,7 +17,7 @@ export function withheldVms(state: StateView): readonly string[] {
 export function vmsOfOtherEngines(state: StateView, tenant: string): string[] {
   return [...state.virtualMachines.values()]
     .filter(({ meta, status }) => status.node !== '' && isWithin(meta.tenant ?? '', tenant))
-    .filter((vm) => engineOf(state, vm) !== LIBVIRT)
+    .filter((vm) => !obeysSuspension(state, vm))
     .map(({ meta }) => meta.name)
     .sort()
 }
