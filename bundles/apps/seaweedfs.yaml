@@ -133,7 +133,16 @@ rules:
   - rule: self.topology == 'Simple' || self.volume.pools.size() == 0
     message: with MultiZone, pools belong to the zones
 
+reads:
+  allBuckets: { apiVersion: objectstorage.k8s.io/v1alpha1, kind: Bucket, metadata: { labels: {} } }
+
 values:
+  # A bucket stays here even after the Tenant turns the service off.
+  buckets:
+    - $for bucket in live.?allBuckets.?items.orValue([]):
+        - $if name == "seaweedfs" && bucket.spec.driverName.startsWith(tenant + ".seaweedfs."):
+            - $if !has(bucket.metadata.deletionTimestamp):
+                - ${bucket.spec.bucketClaim["namespace"]}/${bucket.spec.bucketClaim.name}
   replicas: ${spec.?replicas.orValue(spec.volume.replicas)}
   size: ${spec.?size.orValue(spec.volume.size)}
   storageClass: ${given(spec.storageClass).orValue(spec.volume.storageClass)}
@@ -807,6 +816,7 @@ monitoring:
       expr: sum by (pod) (SeaweedFS_volumeServer_volumes{$app})
 
 show:
+  neededBy: ${buckets.join(", ")}
   secrets: ["${name}-admin"]
   services: ["${name}-s3"]
 

@@ -17,7 +17,9 @@ import { installCrds, installNetworkKind, lacksCrds } from './published-kinds.ts
 const IN = ['--namespace', SPACE]
 const APPS = 'apps.cozystack.io'
 const POSTGRES_GROUP = 'postgresql.cnpg.io'
+const COSI_GROUP = 'objectstorage.k8s.io'
 
+const itWithCosi = it.skipIf(lacksCrds('the SeaweedFS app', COSI_GROUP))
 const itWithPostgres = it.skipIf(lacksCrds('the Postgres app', POSTGRES_GROUP))
 
 let driver: Driver
@@ -315,4 +317,36 @@ it('keeps a disk that the app does not name any more, until somebody deletes it'
   await kubectl('annotate', 'cache', 'web', ...IN, 'looked=at')
   await shows(/^\[(?!.*DisksSpare)/, 'get', 'cache', 'web', ...IN, ...conditions)
   await shows(/cache-web-0/, 'get', 'pvc', ...IN)
+})
+
+itWithCosi('refuses to delete a SeaweedFS until its own buckets are gone', async () => {
+  const { apply } = driver.kubernetes
+  const store = ['seaweedfs/seaweedfs', ...IN]
+  const neededBy = ['get', ...store, '-o=jsonpath={.status.neededBy}']
+  const bucket = (name: string, owner: string) => ({
+    apiVersion: `${COSI_GROUP}/v1alpha1`,
+    kind: 'Bucket',
+    metadata: { name },
+    spec: {
+      driverName: `${owner}.seaweedfs.${COSI_GROUP}`,
+      bucketClassName: owner,
+      bucketClaim: { name: `bucket-${name}`, namespace: `${SPACE}-dev` },
+      protocols: ['s3'],
+    },
+  })
+
+  await installCrds(driver.kubernetes, COSI_GROUP)
+  await shows(/^$/, 'get', `buckets.${COSI_GROUP}`, '-o=name')
+  const metadata = { name: 'seaweedfs', namespace: SPACE }
+  await apply({ apiVersion: `${APPS}/v1alpha1`, kind: 'SeaweedFS', metadata, spec: {} })
+  await apply(bucket('letters', `${SPACE}-dev`), bucket('photos', SPACE))
+
+  await shows(/photos/, ...neededBy)
+  await expect(kubectl('delete', ...store)).rejects.toThrow(
+    `it holds the data of ${SPACE}-dev/bucket-photos: delete those first`,
+  )
+
+  await kubectl('delete', `buckets.${COSI_GROUP}/photos`)
+  await shows(/^$/, ...neededBy)
+  await kubectl('delete', ...store)
 })

@@ -69,8 +69,18 @@ function createLive(world: ControllerContext): LiveObjects {
   const kinds = new Map<string, ObjectKind>()
   const mirrors = new Map<ObjectKind, Mirror<KubeObject>>()
   const listeners: ((app: string) => void)[] = []
-  /** Apps by the "kind name" of the cluster-scoped object that they have read. */
+  /** Apps by the cluster-scoped object ("kind name") or list ("kind") that they have read. */
   const readers = new Map<string, Set<string>>()
+
+  function addReader(id: string, reader: string | undefined): void {
+    if (reader) readers.set(id, (readers.get(id) ?? new Set()).add(reader))
+  }
+
+  function notifyReaders(id: string): void {
+    const waiting = readers.get(id) ?? []
+    readers.delete(id)
+    for (const reader of waiting) for (const listen of listeners) listen(reader)
+  }
 
   function watched(kind: ObjectKind): Mirror<KubeObject> {
     const known = mirrors.get(kind)
@@ -82,10 +92,9 @@ function createLive(world: ControllerContext): LiveObjects {
     mirrors.set(kind, mirror)
     const owners = new Map<string, string>()
     mirror.onChange((key) => {
-      const id = `${kind.kind} ${key}`
-      const waiting = readers.get(id) ?? []
-      readers.delete(id)
-      for (const reader of waiting) for (const listen of listeners) listen(reader)
+      notifyReaders(`${kind.kind} ${key}`)
+      notifyReaders(kind.kind)
+
       const metadata = mirror.all().get(key)?.metadata
       const { labels = {} } = metadata ?? {}
       const namespace = metadata?.namespace ?? metadata?.annotations?.[TENANT_ANNOTATION]
@@ -125,11 +134,17 @@ function createLive(world: ControllerContext): LiveObjects {
       if (!kind) return undefined
       if (object.metadata.name === undefined) {
         const query = { labelSelector: labelSelector(object.metadata.labels) }
-        return { metadata: object.metadata, items: await api.list(kind, { namespace, query }) }
+        if (!kind.namespaced) {
+          addReader(kind.kind, reader)
+          watched(kind)
+        }
+
+        const items = await api.list(kind, kind.namespaced ? { namespace, query } : { query })
+        return { metadata: object.metadata, items }
       }
-      // A cluster-scoped kind is watched only if an app has objects of it.
-      const id = `${kind.kind} ${object.metadata.name}`
-      if (reader && !kind.namespaced) readers.set(id, (readers.get(id) ?? new Set()).add(reader))
+
+      // A cluster-scoped kind is watched only if an app lists it, or has objects of it.
+      if (!kind.namespaced) addReader(`${kind.kind} ${object.metadata.name}`, reader)
       if (kind.namespaced && !(await get(object, namespace))) return undefined
       return api.get(kind, appObjectKey(kind, namespace, object.metadata.name))
     },
