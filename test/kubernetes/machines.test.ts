@@ -13,6 +13,7 @@ import { installKubeVirt, installWebhooks, playKubeVirt, recording, virtctl } fr
 import { serveHotplug } from './kubevirt-hotplug.ts'
 import { installNetworkKind } from './published-kinds.ts'
 import { HOSTS, startSimulatedHosts } from './simulated-hosts.ts'
+import { tenantVmTests } from './tenant-vms.ts'
 
 const SPACE = 'tenant-test'
 const IN = ['--namespace', SPACE]
@@ -281,43 +282,7 @@ it('keeps room for machines that others make in KubeVirt', async () => {
   await until('its record to go', async () => (await find()) === undefined || undefined)
 })
 
-it('stops every VM of a suspended tenant, and starts them when it is resumed', async () => {
-  const domain = { cpu: { cores: 1 }, memory: { guest: '1Gi' }, devices: {} }
-  await driver.kubernetes.apply({
-    apiVersion: 'kubevirt.io/v1',
-    kind: 'VirtualMachine',
-    metadata: { name: 'worker', namespace: SPACE },
-    spec: { runStrategy: 'Always', template: { spec: { domain } } },
-  })
-  const guests = ['get', 'virtualmachineinstances', ...IN, '-o', 'name']
-  const before = await shows(/worker/, ...guests)
-
-  const expectAll = (phase: string, isHeld: boolean) =>
-    until(`all VMs to be ${phase}`, async () => {
-      const { virtualMachines } = (await keelson('vm', 'list', '-o', 'json')).json()
-      const matching = virtualMachines.filter(
-        ({ status }: { status: { conditions: { type: string }[]; phase: string } }) =>
-          status.phase.endsWith(phase) &&
-          status.conditions.some(({ type }) => type === 'Held') === isHeld,
-      )
-      return matching.length === before.trim().split('\n').length || undefined
-    })
-  await expectAll('RUNNING', false)
-
-  const suspended = await keelson('tenant', 'suspend', 'test', '--stop-vms')
-  expect(suspended).toMatchObject({ code: 0, stderr: expect.not.stringMatching('keeps running') })
-  await shows(/^$/, ...guests)
-  await expectAll('STOPPED', true)
-
-  await virtctl(driver.kubernetes, 'start', SPACE, 'worker')
-  const worker = ['virtualmachines.kubevirt.io/worker', ...IN]
-  await shows(/Halted/, 'get', ...worker, '-o=jsonpath={.spec.runStrategy}')
-
-  await keelson('tenant', 'resume', 'test')
-  await expectAll('RUNNING', false)
-  expect(await kubectl(...guests)).toBe(before)
-  await kubectl('delete', ...worker)
-})
+tenantVmTests(() => driver)
 
 it('copies a disk, and says which image is missing', async () => {
   await applied('VMDisk', 'copy', { source: { disk: { name: 'data' } }, storage: '2Gi' })

@@ -161,3 +161,11 @@ it('warns about user data that does not create the login user', async ({ onTestF
   expect(await warnings('--dry-run --count 2')).toContain('--login-user')
   expect(await warnings('--login-user deploy')).toContain('To log in')
 })
+
+it('creates a KubeVirt VM from a catalog image, without the guest agent', async () => {
+  await cluster.ok('cluster vm-engine set kubevirt')
+  await cluster.ok('vm create pod --image debian-13 --halted')
+
+  const { cloudInit } = await specOf('pod')
+  expect(cloudInit).toEqual({ sshKeys: [keyOf('admin')], loginUser: 'debian' })
+})

@@ -23,7 +23,10 @@ export function vmEngineStatus(
 
 /** Whether a spec has settings that only libvirt carries out. */
 export function needsLibvirt({ cloudInit, compute, disks }: VirtualMachineSpec): boolean {
-  return Boolean(cloudInit || compute.firmware || disks.some(({ bus }) => bus === 'Firmware'))
+  const hasFirmware = compute.firmware || disks.some(({ bus }) => bus === 'Firmware')
+
+  // Vendor data installs the guest agent, and KubeVirt's seed has none.
+  return Boolean(hasFirmware || cloudInit?.installGuestAgent)
 }
 
 /** The engine that a VM keeps whatever the setting is; undefined until it has one. */

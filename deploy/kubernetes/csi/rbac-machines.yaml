@@ -22,7 +22,7 @@ rules:
     verbs: [create, patch, delete]
   - apiGroups: [""]
     resources: [secrets]
-    verbs: [create, patch]
+    verbs: [create, patch, delete]
   - apiGroups: [""]
     resources: [services]
     verbs: [get, create, patch, delete]

@@ -55,3 +55,6 @@ function isToleratedByPyYaml({ message, pos }: YAMLError, text: string): boolean
   const quote = /^Missing closing (["'])quote/.exec(message)?.[1]
   return quote ? count(quote) % 2 === 1 : message.startsWith('Comments must be separated')
 }
+
+/** Stands in for missing user data, without which cloud-init ignores a seed. */
+export const EMPTY_USER_DATA = '#cloud-config\n{}\n'

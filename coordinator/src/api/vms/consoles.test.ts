@@ -126,3 +126,9 @@ it.each(['Starting', 'Running', 'Unknown'] as const)(
     await expect(read(stream as never)).rejects.toMatchObject({ reason: 'node-disconnected' })
   },
 )
+
+it("routes SSH to a KubeVirt VM through its node's agent", async () => {
+  change({ engine: { name: 'KubeVirt', node: 'n1' } as never })
+  const stream = start().openSsh!({ virtualMachine: 'web' }, as('ada'))
+  await expect(read(stream as never)).rejects.toMatchObject({ reason: 'node-disconnected' })
+})

@@ -114,7 +114,7 @@ async function* sshAttempt(
 ): AsyncGenerator<{ readonly console: Console; readonly output: Uint8Array }> {
   const vm = findVm(pipeline.state, name)
   if (vm.meta.uid !== uid) throw new KeelsonError('ABORTED', `VM "${name}" was deleted`)
-  const node = vm.status.phase === 'Unknown' ? undefined : hostOf(vm)
+  const node = vm.status.phase === 'Unknown' ? undefined : runningNodeOf(vm)
   // With UNAVAILABLE, a client would try the standbys and report that no coordinator answers.
   if (node === undefined || !dispatcher.presence(node)?.connected)
     throw new KeelsonError('FAILED_PRECONDITION', `the node of VM "${name}" is disconnected`, {
@@ -202,6 +202,11 @@ function hostOf(vm: VirtualMachine): string {
     throw new KeelsonError('FAILED_PRECONDITION', `VM "${meta.name}" is run by KubeVirt`, {
       details: ['use "virtctl console" or "virtctl vnc"'],
     })
+  return runningNodeOf(vm)
+}
+
+function runningNodeOf(vm: VirtualMachine): string {
+  const { meta, status } = vm
   if (nodeOf(vm) !== '' && PHASES_ON_NODE.has(status.phase)) return nodeOf(vm)
   throw new KeelsonError(
     'FAILED_PRECONDITION',

@@ -67,6 +67,31 @@ it('a cluster with libvirt keeps it when KubeVirt appears, until the setting cha
   expect(await cluster.ask('GetVmEngine', {})).toMatchObject({ status: { engine: 'KubeVirt' } })
 })
 
+it('gives a VM with cloud-init data to KubeVirt', async () => {
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  await createVm('web', { spec: { ...SPEC, cloudInit: {} } })
+
+  expect(goesToAgent('web')).toBe(false)
+  await reportRunning('web', 'KubeVirt')
+})
+
+it.each([
+  ['add the package qemu-guest-agent', { cloudInit: { installGuestAgent: true } }],
+  ['or use BIOS', { compute: { ...SPEC.compute, firmware: 'FIRMWARE_UEFI' } }],
+])('suggests libvirt only if a node has it, besides "%s"', async (remedy, settings) => {
+  const { admission, pipeline } = cluster.term
+  const create = () => createVm('web', { spec: { ...SPEC, ...settings } })
+  const message = expect.stringContaining(remedy)
+  await cluster.ask('ReportKubeVirt', { installed: true })
+
+  const details = [expect.stringContaining('vm-engine set libvirt')]
+  await expect(create()).rejects.toMatchObject({ details, message })
+
+  const hello = replicatingHello('n0', 0)
+  await pipeline.submit(admission.plain('RecordHello', 'node/n0', { hello, address: '' }))
+  await expect(create()).rejects.toMatchObject({ details: [], message })
+})
+
 it('only VMs of libvirt limit the memory of pods', async () => {
   const report = () => cluster.ask('ReportPodUse', { name: 'n0' })
   const kubernetes = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'pod', uid: 'u' }

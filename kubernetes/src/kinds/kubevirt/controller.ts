@@ -13,6 +13,7 @@ import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson } from '../published/index.ts'
 import { createApplier } from './apply.ts'
 import { attachmentProblem } from './attachments.ts'
+import { removeSeed } from './cloud-init.ts'
 import { findHeldDisks } from './disk-users.ts'
 import { whyUnsupportedByKubeVirt } from './domain.ts'
 import { watchKubeVirt } from './engine.ts'
@@ -195,6 +196,7 @@ export function createKubeVirtController(
     } else if (!instance) {
       await places.label(machine.meta!.name)
       await unplug(machine, kubeVirtVmKey(machine).split('/')[0]!)
+      await removeSeed(world, machine)
       await calls.reportVirtualMachine({ name: machine.meta!.name, gone: true })
     }
     return undefined

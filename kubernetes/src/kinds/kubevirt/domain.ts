@@ -118,9 +118,10 @@ export function domainDevices({ headless, tpm }: ComputeDemand, guest: Guest) {
 }
 
 /** The network of pods, unless another one takes its place. */
-export function podNetwork({ networks }: Guest): readonly GuestNetwork[] {
+export function podNetwork({ hasNetworkData, networks }: Guest): readonly GuestNetwork[] {
   const name = 'default'
-  return networks.some((one) => one.name === name) ? [] : [{ name, network: '' }]
+  const isReplaced = hasNetworkData || networks.some((one) => one.name === name)
+  return isReplaced ? [] : [{ name, network: '' }]
 }
 
 /** Longest serial number that guests show. */

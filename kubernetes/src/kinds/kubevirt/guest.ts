@@ -63,6 +63,8 @@ export interface Guest {
   readonly networks: readonly GuestNetwork[]
   /** Secret with the user data of cloud-init. */
   readonly cloudInit?: string
+  /** That Secret also configures `networks`, which then replace the pod network. */
+  readonly hasNetworkData?: boolean
   /** Secret with the public keys of those who may log in. */
   readonly sshKeys?: string
 }

@@ -6,14 +6,17 @@ import { isCode } from '@keelson/shared/errors'
 import { claimOf, vmNamespace } from '../../cluster/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { createClaimer } from './claims.ts'
+import { createSeedWriter } from './cloud-init.ts'
 import type { Guest, GuestDisk } from './guest.ts'
 
 /** Makes the function that finds them; it claims the volumes in the namespace of the tenant. */
 export function createNativeGuestResolver(world: ControllerContext) {
   const claim = createClaimer(world)
+  const withSeed = createSeedWriter(world)
   const { volumes } = world.cluster
 
-  return async ({ meta, spec, status }: VirtualMachine): Promise<Guest | string> => {
+  return async (vm: VirtualMachine): Promise<Guest | string> => {
+    const { meta, spec, status } = vm
     const { name, tenant, uid } = meta!
     const namespace = vmNamespace(tenant)
     const disks: GuestDisk[] = []
@@ -44,7 +47,8 @@ export function createNativeGuestResolver(world: ControllerContext) {
       Array<string>(count || 1).fill(resource),
     )
     const networks = spec!.interfaces
-    return { namespace, name, labels: {}, uuid: spec!.smbiosUuid || uid, disks, devices, networks }
+    const uuid = spec!.smbiosUuid || uid
+    return withSeed(vm, { namespace, name, labels: {}, uuid, disks, devices, networks })
   }
 }
 

@@ -120,11 +120,14 @@ function affinityTo(vm: string, nodes: readonly string[]) {
 
 /** Networks, volumes and secrets behind what the devices say. */
 function connectionsOf(guest: Guest) {
-  const { cloudInit, disks, namespace, networks, sshKeys } = guest
+  const { cloudInit, disks, hasNetworkData, namespace, networks, sshKeys } = guest
   const volumes = disks.map(({ claim, isHotplugged, name }) => ({
     name: DISK_DEVICE_PREFIX + name,
     persistentVolumeClaim: { claimName: claim, ...(isHotplugged && { hotpluggable: true }) },
   }))
+  const secretRef = { name: cloudInit }
+  const cloudInitNoCloud = { secretRef, ...(hasNetworkData && { networkDataSecretRef: secretRef }) }
+
   return {
     networks: [
       ...podNetwork(guest).map(({ name }) => ({ name, pod: {} })),
@@ -133,12 +136,7 @@ function connectionsOf(guest: Guest) {
         multus: { networkName: `${namespace}/${network}` },
       })),
     ],
-    volumes: [
-      ...volumes,
-      ...(cloudInit
-        ? [{ name: 'cloudinitdisk', cloudInitNoCloud: { secretRef: { name: cloudInit } } }]
-        : []),
-    ],
+    volumes: [...volumes, ...(cloudInit ? [{ name: 'cloudinitdisk', cloudInitNoCloud }] : [])],
     ...(sshKeys && {
       accessCredentials: [
         {

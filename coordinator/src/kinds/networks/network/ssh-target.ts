@@ -46,9 +46,12 @@ export function sshTargetOf(state: StateView, { meta, status }: VirtualMachine):
       `the subnet of VM "${meta.name}" has no free address to connect from`,
       'widen the subnet, or release an address',
     )
+
+  const alternative =
+    status.engine?.name === 'KubeVirt' ? 'virtctl ssh' : `keelson vm console ${meta.name}`
   return refusePrecondition(
     `VM "${meta.name}" has no address on a Keelson network`,
-    `attach it to a network with a subnet, or use: keelson vm console ${meta.name}`,
+    `attach it to a network with a subnet, or use: ${alternative}`,
   )
 }
 

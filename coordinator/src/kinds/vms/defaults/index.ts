@@ -9,7 +9,12 @@ import {
   type VmDefaults,
   type VolumeSpec,
 } from '@keelson/shared/model'
-import { allowedClasses, type StateView, type VmRecord } from '../../../state/index.ts'
+import {
+  allowedClasses,
+  type StateView,
+  type VmRecord,
+  vmEngineStatus,
+} from '../../../state/index.ts'
 import { SETTINGS } from '../../cluster/setting/settings.ts'
 import { mayUseNetwork } from '../../networks/network/records.ts'
 import { installsGuestAgentByDefault } from '../cloud-init/index.ts'
@@ -150,11 +155,12 @@ function completeCloudInit(
   const saved = defaults.sshKeys.length > 0 ? defaults.sshKeys : undefined
   const keys = sshKeys.length > 0 || noSavedKeys ? sshKeys : fill('sshKeys', saved, before?.sshKeys)
   const loginUser = asked?.loginUser ?? fill('loginUser', entry?.loginUser, before?.loginUser)
+  const canInstall = vmEngineStatus(state).engine === 'libvirt'
   const installGuestAgent =
     asked?.installGuestAgent ??
     fill(
       'guestAgent',
-      installsGuestAgentByDefault(state, image) || undefined,
+      (canInstall && installsGuestAgentByDefault(state, image)) || undefined,
       before?.installGuestAgent,
     )
 

@@ -2,7 +2,7 @@
  * Determines which VMs the agents run with libvirt. KubeVirt runs the others, and never the same
  * ones.
  */
-import type { Node, VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
+import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
 import { engineOf, needsLibvirt, type StateView, vmEngineStatus } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -12,17 +12,29 @@ const CAPABILITY = 'machine'
 
 /** FAILED_PRECONDITION for what the engine that would run a new VM does not do. */
 export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
-  if (needsLibvirt(spec) && vmEngineStatus(state).engine !== LIBVIRT)
-    refusePrecondition(
-      'KubeVirt runs the new VMs of this cluster, and takes cloud-init and firmware settings only from a VMInstance',
-      'create a VMInstance, or run: keelson cluster vm-engine set libvirt',
-    )
+  const problem = whyNotOnKubeVirt(spec)
+  if (!problem || vmEngineStatus(state).engine === LIBVIRT) return
+
+  const switchEngine = 'to run new VMs with libvirt instead: keelson cluster vm-engine set libvirt'
+  refusePrecondition(problem, ...(canRunLibvirt(state) ? [switchEngine] : []))
+}
+
+/** The setting that needs libvirt, with its alternative on KubeVirt. */
+export function whyNotOnKubeVirt(spec: VirtualMachineSpec): string | undefined {
+  if (!needsLibvirt(spec)) return undefined
+
+  return spec.cloudInit?.installGuestAgent
+    ? 'KubeVirt cannot install the guest agent; turn off installGuestAgent, and add the package qemu-guest-agent to the user data'
+    : 'KubeVirt takes firmware settings only from a VMInstance; create one, or use BIOS'
 }
 
 /** Whether agents run the VMs that are made from now on. */
 export function isAgentEngine(state: StateView): boolean {
-  const canRun = ({ status }: Node) => status.capabilities.includes(CAPABILITY)
-  return vmEngineStatus(state).engine === LIBVIRT && [...state.nodes.values()].some(canRun)
+  return vmEngineStatus(state).engine === LIBVIRT && canRunLibvirt(state)
+}
+
+function canRunLibvirt({ nodes }: StateView): boolean {
+  return [...nodes.values()].some(({ status }) => status.capabilities.includes(CAPABILITY))
 }
 
 /** Whether the agent of its node runs the VM. */

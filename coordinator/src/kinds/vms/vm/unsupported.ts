@@ -9,14 +9,9 @@ import type {
   VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { VM_IMPORTED_HARDWARE, VM_TUNING } from '@keelson/shared/node-items'
-import {
-  effectiveInterfaceLimit,
-  engineOf,
-  needsLibvirt,
-  type StateView,
-} from '../../../state/index.ts'
+import { effectiveInterfaceLimit, engineOf, type StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import { isAgentEngine, isRunByAgent } from './agent-engine.ts'
+import { isAgentEngine, isRunByAgent, whyNotOnKubeVirt } from './agent-engine.ts'
 import { LIBVIRT } from './libvirt.ts'
 
 /** More vCPUs need a virtual IOMMU with interrupt remapping. */
@@ -100,8 +95,9 @@ function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): rea
     )
   // The other settings of such a VM come from KubeVirt's own objects.
   if (meta.kubernetes) return problems
-  if (needsLibvirt(spec))
-    problems.push('KubeVirt takes cloud-init and firmware settings only from a VMInstance')
+
+  const libvirtOnly = whyNotOnKubeVirt(spec)
+  if (libvirtOnly) problems.push(libvirtOnly)
   if (confidentialMode === 'SEV_SNP' || confidentialMode === 'TDX')
     problems.push(`the KubeVirt engine does not encrypt memory with ${confidentialMode}`)
   if (numaPolicy !== 'Any' && (cpuPolicy !== 'Dedicated' || hugepageSizeBytes === 0))
