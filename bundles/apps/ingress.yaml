@@ -160,7 +160,7 @@ objects:
               labelSelector: { matchLabels: "${labels}" }
           containers:
             - name: controller
-              image: registry.k8s.io/ingress-nginx/controller:v1.12.1
+              image: registry.k8s.io/ingress-nginx/controller:v1.15.1
               args:
                 - /nginx-ingress-controller
                 - --publish-service=$(POD_NAMESPACE)/${name}-controller

@@ -680,7 +680,7 @@ values:
     $if spec.addons.ingressNginx.enabled:
       ingress-nginx:
         repository: https://kubernetes.github.io/ingress-nginx
-        version: 4.12.1
+        version: 4.15.1
         own: ${spec.addons.ingressNginx.valuesOverride}
         values:
           $if spec.addons.ingressNginx.exposeMethod == "Proxied":

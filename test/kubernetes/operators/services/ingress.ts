@@ -18,7 +18,7 @@ const MODULES = ['ndk_http', 'ngx_http_lua', 'ngx_http_headers_more_filter']
   .join(' ')
 
 const IMAGE: ImageSpec = {
-  name: 'registry.k8s.io/ingress-nginx/controller:v1.12.1',
+  name: 'registry.k8s.io/ingress-nginx/controller:v1.15.1',
   suite: 'trixie',
   debian: ['nginx', 'libnginx-mod-http-lua', 'libnginx-mod-http-headers-more-filter', 'lua-cjson'],
   files: {
