@@ -1,4 +1,5 @@
 /** State and helpers shared by the files of the DRBD driver. */
+import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { sameData } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
@@ -134,4 +135,15 @@ export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig
 /** Key of a resource's attempts at a step. */
 export function stepRetryKey(uid: string, step: StepName): string {
   return `${uid} ${step}`
+}
+
+/** Raises ALREADY_EXISTS if another volume's resource has the name. */
+export function requireFreeName(
+  records: readonly ResourceRecord[],
+  { name, uid }: Pick<ResourceConfig, 'name' | 'uid'>,
+): void {
+  const other = records.find((record) => record.name === name && record.uid !== uid)
+  if (other) {
+    throw new KeelsonError('ALREADY_EXISTS', `${name} is still the name of volume ${other.uid}`)
+  }
 }

@@ -19,6 +19,7 @@ import {
   type DrbdContext,
   ensureResourceContext,
   renderDesiredConfig,
+  requireFreeName,
   stepRetryKey,
 } from './context.ts'
 import type { ReplicationDriver, ResourceCallOptions, ResourceConfig } from './driver.ts'
@@ -181,9 +182,7 @@ function lackOf(context: DrbdContext, config: ResourceConfig): PendingResourceSt
 
 /** Raises ALREADY_EXISTS when the name belongs to another volume, or to a resource not of ours. */
 function checkName({ records, watch }: DrbdContext, { uid, name, provisioned }: ResourceConfig) {
-  const other = records.all().find((record) => record.name === name && record.uid !== uid)
-  if (other !== undefined)
-    throw new KeelsonError('ALREADY_EXISTS', `${name} is still the name of volume ${other.uid}`)
+  requireFreeName(records.all(), { name, uid })
   if (records.get(uid) === undefined && watch.find(name) !== undefined && !provisioned)
     throw new KeelsonError(
       'ALREADY_EXISTS',

@@ -4,7 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
-import { allowsTwoPrimaries, newRecord, stepRetryKey } from '../context.ts'
+import { allowsTwoPrimaries, newRecord, requireFreeName, stepRetryKey } from '../context.ts'
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
 import { backingBytes } from '../metadata-size.ts'
 import { planResourceStep, type ResourcePlanInput } from '../plan.ts'
@@ -67,6 +67,7 @@ export function createFakeDriver(
     async ensureResource(config, { signal } = {}) {
       signal?.throwIfAborted()
       requireDrbdSupport(profile, config)
+      requireFreeName([...kernel.records.values()], config)
       const about = { method: 'ensureResource', uid: config.uid } as const
       await call(about, () => ensure(fabric, kernel, attempts, config))
     },
