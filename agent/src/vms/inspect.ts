@@ -18,7 +18,7 @@ import { planWatchdog } from './plan-fencing.ts'
 import type { RunCandidate, RunPermissions } from './run-permission.ts'
 import type { SelfFencing } from './self-fencing.ts'
 import { type DesiredVm, type ValidVm, volumesOf } from './spec.ts'
-import { buildVmReport, plainReport } from './status.ts'
+import { buildVmReport, plainReport, removalReport } from './status.ts'
 
 /** What the driver remembers about a VM. */
 export interface TrackedVm extends RunCandidate {
@@ -121,6 +121,10 @@ export async function inspectVm(
     if (QUIET.has(step.type)) return { step }
     return { step, report: buildVmReport(plan, desired.spec, notes.startedAt, new Map()) }
   }
+  if (plan.phase === 'Absent') {
+    return { report: removalReport(desired.removalId), nextAt: now + LOOK_MS }
+  }
+
   const copy = diskCopyStatusOf(situation)
   if (copy) {
     // The guest may be paused, and its layout may name the other copy, so neither is read.

@@ -45,6 +45,7 @@ export interface ValidVm {
   readonly isDeleted?: boolean | undefined
   /** Limits the grace period of a VM that is being removed. */
   readonly maxStopSeconds?: number | undefined
+  readonly removalId?: number | undefined
   readonly refusal?: undefined
 }
 

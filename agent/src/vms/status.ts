@@ -22,6 +22,11 @@ export function plainReport(
   return { phase, message, status: { state, addresses: [] } }
 }
 
+/** Confirms one particular order to remove a VM. */
+export function removalReport(removalId = 0): ItemReport<'machine'> {
+  return { phase: 'Absent', message: '', status: { state: 'Stopped', addresses: [], removalId } }
+}
+
 /** The report that follows from a plan. `addresses` are by MAC address. */
 export function buildVmReport(
   { gaveUp, message, movedTo, phase, state, step }: VmPlan,

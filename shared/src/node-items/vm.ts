@@ -143,6 +143,8 @@ const status = v.object({
   diskCopy: v.optional(diskCopyStatus),
   /** The revision of `failover` that the node's watchdog enforces. */
   failoverRevision: v.optional(integer(0)),
+  /** The removal that an Absent report confirms; 0 if that had no ID. */
+  removalId: v.optional(integer(0)),
   /** The spec's generation, once it is fully applied. */
   generation: v.optional(integer(0)),
   layout: v.optional(layout),
@@ -157,6 +159,8 @@ const status = v.object({
 })
 
 const removal = v.object({
+  /** The node repeats it when it reports the VM as Absent. */
+  removalId: v.optional(integer(0)),
   /** The VM leaves all nodes, so no other node can be running it. */
   isDeleted: v.optional(v.literal(true)),
   /** Shortens the grace period that the VM was last given. */

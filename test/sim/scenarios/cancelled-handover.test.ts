@@ -23,3 +23,30 @@ it.each([1_500, 10_000])('keeps what the target wrote alone for %i ms before its
     await until(() => isWriting('web'))
   }),
 )
+
+it("does not take a target's release after an earlier attempt for that of the latest", () =>
+  runScenario({}, async ({ createVm, faults, guestsOf, isWriting, run, state, until, wait }) => {
+    const vm = () => state().virtualMachines.get('web')!.status
+    const cancel = () => {
+      const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+      return run('CancelOperation', { name })
+    }
+    const first = await createVm('web', 3)
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    const second = vm().targetNode
+
+    // The first node removes the VM at once, but its confirmation is late.
+    await until(() => guestsOf('web').includes(second), 1)
+    faults.delayReports(first, 6_000)
+    await until(() => vm().node === second)
+    await wait(1_000)
+
+    await run('MoveVirtualMachine', { name: 'web', toNode: first, allowRestart: true })
+    await wait(100)
+    await cancel()
+    await wait(100)
+
+    const assignment = () => state().table('hostItem').get(`${first}/machine/web`)
+    expect(await until(() => !assignment())).toBeGreaterThan(5_800)
+    await until(() => isWriting('web'))
+  }))

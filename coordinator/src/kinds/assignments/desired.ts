@@ -41,9 +41,9 @@ export function presentItems(
 function itemsOf(
   state: StateView,
   onNodes: OnNodes,
-  { isLeaving, kind, name, node, uid }: Assignment,
+  { isLeaving, kind, name, node, removalId, uid }: Assignment,
 ): readonly DesiredItem[] {
   const desired = isLeaving ? undefined : onNodes.desired(state, name, node)
   if (desired?.uid === uid) return presentItems(kind, desired)
-  return [{ kind, uid, intent: 'Absent', spec: onNodes.removal?.(state, name) ?? {} }]
+  return [{ kind, uid, intent: 'Absent', spec: onNodes.removal?.(state, name, removalId) ?? {} }]
 }

@@ -19,12 +19,25 @@ export function recordItems(draft: Draft, node: string, items: readonly Observed
     if (!assignment) continue
     const { message, phase } = item
     if (phase === 'Absent') {
-      if (assignment.isLeaving) recordRemoval(draft, onNodes, assignment)
+      if (confirmsRemoval(item, assignment)) recordRemoval(draft, onNodes, assignment)
       continue
     }
     const status = decodeStatus(draft, assignment, item.status)
     if (status) recordReport(draft, onNodes, assignment, { phase, message, status })
   }
+}
+
+/**
+ * A late report can answer an earlier removal, after which the node got the item back. If that
+ * released a VM, another node would start it beside the guest that has arrived meanwhile.
+ */
+function confirmsRemoval({ status }: ObservedItem, assignment: Assignment): boolean {
+  if (!assignment.isLeaving) return false
+  if (assignment.kind !== 'machine') return true
+
+  // Agents before 0.5.0 repeat no ID.
+  const { removalId } = decodeItem('machine', 'status', status)
+  return removalId === undefined || removalId === (assignment.removalId ?? 0)
 }
 
 function recordReport(

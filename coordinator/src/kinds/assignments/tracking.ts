@@ -36,8 +36,14 @@ function nextRecord(
   const before = state.table('hostItem').get(assignmentRecordId(node, { kind, name }))
   const desired = nodes.includes(node) ? trackedKind(kind).desired(state, name, node) : undefined
   // A VM that was deleted by force has to leave before a new one of its name arrives.
-  if (!desired || (before && before.uid !== desired.uid))
-    return before && !before.isLeaving ? { ...before, isLeaving: true } : undefined
+  if (!desired || (before && before.uid !== desired.uid)) {
+    if (!before || before.isLeaving) return undefined
+
+    // Each change of an assignment raises the node's generation, so no two removals share one.
+    const removalId = (state.generations.get(node)?.generation ?? 0) + 1
+    return { ...before, isLeaving: true, removalId }
+  }
+
   if (state.nodes.get(node)?.meta.deletionRequestedAt !== undefined) return undefined
   const { checksum = checksumOf(presentItems(kind, desired)), uid } = desired
   if (before && !before.isLeaving && before.told === checksum) return undefined

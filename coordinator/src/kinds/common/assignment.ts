@@ -20,6 +20,8 @@ export interface Assignment extends AssignedResource {
   readonly uid: string
   /** The node is to remove it. */
   readonly isLeaving: boolean
+  /** Distinguishes the latest order to remove it from earlier ones. */
+  readonly removalId?: number
 }
 
 /** A stored assignment, with the node's last report. */

@@ -40,7 +40,7 @@ interface Hooks<K extends ItemKind, A extends Assignment> {
   /** Undefined if the resource no longer exists. */
   desired(state: StateView, name: string, node: string): DesiredResource<K> | undefined
   /** The spec of the Absent item. Default: empty. */
-  removal?(state: StateView, name: string): ItemPart<K, 'removal'>
+  removal?(state: StateView, name: string, removalId?: number): ItemPart<K, 'removal'>
   /** A node has reported; `before` is its assignment before the report. */
   observed(draft: Draft, before: A, report: Report<K>): void
   /** A node no longer has the resource. */

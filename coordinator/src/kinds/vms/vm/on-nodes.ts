@@ -55,12 +55,14 @@ export const onNodes: TrackedOnNodes<'machine'> = {
       },
     }
   },
-  removal(state, name): ItemPart<'machine', 'removal'> {
+  removal(state, name, removalId): ItemPart<'machine', 'removal'> {
     const vm = state.virtualMachines.get(name)
-    if (!vm) return { isDeleted: true }
+    const order = removalId === undefined ? {} : { removalId }
+    if (!vm) return { ...order, isDeleted: true }
 
     const maxStopSeconds = removalStopSeconds(vm)
     return {
+      ...order,
       ...(vm.meta.deletionRequestedAt !== undefined && { isDeleted: true }),
       ...(maxStopSeconds !== undefined && { maxStopSeconds }),
     }
