@@ -207,3 +207,65 @@ it('restarts a VM that had migrated to its tiebreaker, which was then unreachabl
     reconnect()
     await until(() => isWriting('web'))
   }))
+
+it.each(['attached', 'detached'])(
+  'does not reconnect a replaced primary to the %s replica that has written since',
+  (use) =>
+    runScenario({}, async ({ createVolume, faults, run, state, until, wait, world }) => {
+      const replicas = () => state().volumes.get('v')!.status.replicas
+      await createVolume('v', { replicas: 2 })
+      const [replaced = '', survivor = ''] = replicas().map(({ node }) => node)
+      await run('AttachVolume', { ...ATTACH, node: replaced })
+      await wait(3_000)
+      const backup = world.disk.clone()
+
+      const reconnect = faults.isolate(replaced)
+      await until(() => replicas()[0]!.phase === 'Deleting')
+      await wait(3_000)
+      await run('AttachVolume', { ...ATTACH, node: survivor })
+      await wait(3_000)
+      if (use === 'detached') await run('DetachVolume', { volume: 'v', node: survivor })
+      await wait(1_000)
+
+      faults.restore(backup)
+      await wait(20_000)
+      reconnect()
+      await wait(60_000)
+
+      // Its deletion is held.
+      expect(replicas()[0]).toMatchObject({ node: replaced, phase: 'Deleting' })
+    }),
+)
+
+it('keeps the replica of an unreachable guest while its deletion would be held', () =>
+  runScenario({ nodes: 5 }, async (scenario) => {
+    const { createVm, createVolume, faults, isWriting, run, state, until, wait, world } = scenario
+    await run('UpdateSettings', { values: { 'vm.failover-after': 90_000 } })
+    const home = await createVm('web', 3)
+    const { replicas } = state().volumes.get('web-root')!.status
+    const spare = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!.name
+
+    // Deletions are held until this restored operation ends.
+    await createVolume('v', { replicas: 1, nodes: [spare] })
+    faults.cutControl(spare)
+    await run('ResizeVolume', { name: 'v', sizeBytes: 2 ** 31 })
+    faults.restore(world.disk.clone())
+    await wait(20_000)
+
+    faults.isolate(home)
+    await wait(50_000)
+    faults.repair()
+    await until(() => isWriting('web'))
+  }))
+
+it("refuses a new volume's replica beside foreign data of the same name", () =>
+  runScenario({}, async ({ admin, complete, createVolume, faults, state, wait, world }) => {
+    const backup = world.disk.clone()
+    await createVolume('v', { replicas: 3 })
+    faults.restore(backup)
+    await wait(5_000)
+
+    await complete(admin.createVolume('v', { replicas: 3 }))
+    await wait(10_000)
+    expect(state().volumes.get('v')!.status.replicas[0]!.message).toMatch('v is still the name of')
+  }))

@@ -3,24 +3,28 @@
  * have been detached, and written on nodes that its record does not list.
  */
 import {
+  contentUidOf,
   isLinked,
   type ObservedReplica,
   type Replica,
   type ReplicationState,
   type Volume,
 } from '@keelson/shared/model'
-import { createDraft, type StateView } from '../../../state/index.ts'
+import { createDraft, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { withCurrent } from '../../storage/replica/current-replicas.ts'
 import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
 import {
   hasUnrecordedWriter,
   withUnrecordedWriter,
+  wouldHoldDeletion,
 } from '../../storage/replica/unrecorded-writers.ts'
 import {
   findReplica,
   putVolume,
+  touchNodes,
   withoutAttachment,
+  withReplicasDeleting,
   withStatus,
 } from '../../storage/replica/volume-record.ts'
 
@@ -57,6 +61,15 @@ export function decideRecoverReplica(
     volume = withoutAttachment(volume, attached)
     draft.touchNode(attached)
     draft.event('Warning', 'VolumeDetached', `volume/${name}`, `from ${attached}, after the backup`)
+  }
+
+  for (const dropped of findDroppedReplicas(state, stored, node, report)) {
+    touchNodes(draft, volume)
+    const retired = withReplicasDeleting(volume, (one) => one.node === dropped)
+    volume = withoutAttachment(retired, dropped)
+
+    const message = `${node} dropped the replica on ${dropped} after the backup`
+    draft.event('Warning', 'ReplicaRetired', `volume/${name}`, message)
   }
 
   if (volume !== stored) putVolume(draft, volume)
@@ -97,6 +110,37 @@ function withoutBypassedReplicas(
   if (!dataReplicas(volume).some(isBypassed)) return volume
 
   return withCurrent(volume, (one) => isCurrent(one) && !isBypassed(one))
+}
+
+/**
+ * The nodes whose replicas have left the volume since the backup. They must not become peers again:
+ * DRBD 9 need not begin a data generation for writes that only a former peer misses, so it can take
+ * their data for current, and resync from it.
+ */
+function findDroppedReplicas(
+  state: StateView,
+  volume: Volume,
+  node: string,
+  report: ObservedReplica,
+): readonly string[] {
+  const { disk, peers = [], quorum } = report.replication ?? {}
+  const { initialized, move, rollback } = volume.status
+  const copies = dataReplicas(volume).map((one) => one.node)
+  if (!initialized || move || rollback || report.volumeUid !== contentUidOf(volume)) return []
+
+  // On DRBD 8.4, the agent begins a generation itself when the peer changes.
+  if (isLimitedToTwoNodes(state, volume)) return []
+
+  // A node with an older configuration may simply not know of a replica yet.
+  if (!copies.includes(node) || !hasNewerEpoch(volume, node, report)) return []
+
+  // The node must have every write, and must not have been dropped itself.
+  const reachesAll = peers.every((peer) => isLinked(peer) && peer.role !== 'Primary')
+  if (disk !== 'UpToDate' || quorum === false || !reachesAll) return []
+
+  // Their data stays until an administrator confirms the deletion.
+  const members = [node, ...peers.map((peer) => peer.node)]
+  return copies.filter((one) => !members.includes(one) && wouldHoldDeletion(state, volume, one))
 }
 
 /** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */

@@ -24,7 +24,8 @@ import { shouldReconnectSource } from './parked-source.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { mayStillWrite } from './safety-rule.ts'
 import { isTransferred } from './transfer.ts'
-import { connectedPeerOf, hasVanished, isUsedOn } from './unreachable-node.ts'
+import { connectedPeerOf, hasVanished, isConfirmedOff, isUsedOn } from './unreachable-node.ts'
+import { wouldHoldDeletion } from './unrecorded-writers.ts'
 import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
 
 /** The circumstances of a removal. */
@@ -74,6 +75,7 @@ export function whyNotRemovable(
   if (canStartFromSnapshot(state, volume, others)) return undefined
   return (
     whyMembershipFrozen(state, volume) ??
+    whyPrimaryWouldHang(state, volume, replica) ??
     whyLastCurrent(state, volume, replica, others) ??
     whyNeededForRedundancy(state, volume, replica, others) ??
     whyVoteNeeded(state, volume)
@@ -171,6 +173,24 @@ function canStartFromSnapshot(
     (one) =>
       isOnline(state, one.node) && (awaitsImage || (snapshot && hasSnapshotCopy(snapshot, one))),
   )
+}
+
+/**
+ * Only the order to delete it demotes an outvoted primary. While that order is held after a
+ * restore, its guest could neither write nor exit.
+ */
+function whyPrimaryWouldHang(
+  state: StateView,
+  volume: Volume,
+  { node, replication }: Replica,
+): RemovalObstacle | undefined {
+  const mayBePrimary = replication?.role === 'Primary' && !isConfirmedOff(state, volume, node)
+  if (!mayBePrimary || !wouldHoldDeletion(state, volume, node)) return undefined
+
+  return {
+    problem: 'it was in use there, and deletions are held since the restore',
+    remedy: `if ${node} is powered off: keelson node confirm-off ${node}`,
+  }
 }
 
 function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replica): boolean {

@@ -2,7 +2,7 @@
  * A restored cluster state does not know who has written since its backup. An attach therefore
  * waits for the nodes that could have, or for an administrator's decision.
  */
-import { type Replica, setCondition, type Volume } from '@keelson/shared/model'
+import { contentUidOf, type Replica, setCondition, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { hasVoterWithoutDisk } from './connections.ts'
@@ -73,4 +73,10 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
 /** Whether the replica has data, or is a tiebreaker that may have got some since the backup. */
 export function mayHaveDisk({ phase, role }: Replica): boolean {
   return role !== 'Diskless' && phase !== 'Deleting'
+}
+
+/** Whether an order to delete the node's replica would wait for an administrator's confirmation. */
+export function wouldHoldDeletion(state: StateView, volume: Volume, node: string): boolean {
+  const { awaitsReport, protectedData = [] } = state.table('node').get(node) ?? {}
+  return awaitsReport === true || protectedData.includes(contentUidOf(volume))
 }

@@ -91,8 +91,12 @@ function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volum
 }
 
 /** A node that reaches no data is as stuck, also if the volume needs no quorum. */
-function lacksQuorum({ status }: Volume, { node, replication }: Replica): boolean {
+function lacksQuorum({ status }: Volume, { node, phase, replication, role }: Replica): boolean {
   if (!replication) return false
+
+  // A replaced voter has no peers, and its report from before is never updated.
+  if (phase === 'Deleting' && role !== 'Diskless' && replication.role === 'Primary') return true
+
   if (replication.quorum === false || replication.suspended.includes('no-data')) return true
 
   // DRBD suspends only a primary. A secondary without data just cannot be promoted.
