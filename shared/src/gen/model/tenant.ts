@@ -113,7 +113,7 @@ export interface TenantSuspension {
   readonly since: number
   /** Shown to the tenant's users. */
   readonly reason: string
-  /** Whether this suspension or an ancestor's keeps the tenant's libvirt VMs stopped. */
+  /** Whether this suspension or an ancestor's keeps the tenant's VMs stopped. */
   readonly stopVms: boolean
 }
 

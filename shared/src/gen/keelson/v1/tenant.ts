@@ -336,7 +336,7 @@ export interface TenantSuspension {
     | undefined;
   /** Shown to the tenant's users. */
   reason: string;
-  /** Whether this suspension or an ancestor's keeps the tenant's libvirt VMs stopped. */
+  /** Whether this suspension or an ancestor's keeps the tenant's VMs stopped. */
   stopVms: boolean;
 }
 
@@ -579,7 +579,7 @@ export interface SuspendTenantResponse {
   tenant:
     | Tenant
     | undefined;
-  /** With stop_vms: VMs that keep running, because libvirt is not their engine. */
+  /** With stop_vms: VMs that keep running, because their engine is neither libvirt nor KubeVirt. */
   unaffectedVms: string[];
 }
 
