@@ -26,14 +26,26 @@ it('refuses a second writer after a detach that the first never acknowledged', a
   const [first = '', second = ''] = diskfulNodes(await cluster.untilVolume('silent', isEqual))
   const writer = lab.host(first)
 
+  // The coordinator holds back a desired state until the previous one is acknowledged.
+  const isApplied = async () => {
+    const { status } = (await cluster.ask('node', 'show', first)).node
+    return status.appliedGeneration === status.desiredGeneration
+  }
+  await expect.poll(isApplied, { interval: 1_000, timeout: 300_000 }).toBe(true)
+
   // The node still receives the attachment, but cannot report its promotion.
   await writer.ok(`ip route add blackhole ${OUTSIDE}`)
-  lab.cut(first, second)
   await keelson(`volume attach silent --node ${first} --no-wait`)
   await writer.waitFor(
     'drbdadm role silent | grep -x Primary && [ -e /run/keelson/volumes/silent ]',
   )
   await writer.setControlLink(false)
+
+  // The session can time out before the promotion, which then needs the peer. So the link is cut
+  // only now, and the detach waits until no report shows a primary.
+  lab.cut(first, second)
+  const { status } = await cluster.untilVolume('silent', connectedTo(first, false))
+  expect(JSON.stringify(status.replicas)).not.toContain('"Primary"')
   await keelson('volume detach silent --no-wait')
 
   const attachElsewhere = `volume attach silent --node ${second} --no-wait`
