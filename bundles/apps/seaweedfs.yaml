@@ -142,7 +142,9 @@ values:
     - $for bucket in live.?allBuckets.?items.orValue([]):
         - $if name == "seaweedfs" && bucket.spec.driverName.startsWith(tenant + ".seaweedfs."):
             - $if !has(bucket.metadata.deletionTimestamp):
-                - ${bucket.spec.bucketClaim["namespace"]}/${bucket.spec.bucketClaim.name}
+                - >-
+                  ${bucket.spec.bucketClaim[?"namespace"].orValue(tenant)}/${
+                  bucket.spec.bucketClaim.?name.orValue(bucket.metadata.name)}
   replicas: ${spec.?replicas.orValue(spec.volume.replicas)}
   size: ${spec.?size.orValue(spec.volume.size)}
   storageClass: ${given(spec.storageClass).orValue(spec.volume.storageClass)}

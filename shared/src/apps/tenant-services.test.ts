@@ -60,6 +60,18 @@ describe('Bucket', () => {
 
 describe('SeaweedFS', () => {
   const render = renderer('seaweedfs')
+
+  it('is needed by its buckets, also by one without a claim', () => {
+    const driverName = `${namespace}.seaweedfs.objectstorage.k8s.io`
+    const items = [{ name: 'photos', namespace: 'tenant-shop-dev' }, {}].map((bucketClaim) => ({
+      metadata: { name: 'static' },
+      spec: { bucketClaim, driverName },
+    }))
+    const live = { allBuckets: { items } }
+
+    expect(render({ live }).glance.neededBy).toBe('tenant-shop-dev/photos, tenant-shop/static')
+    expect(render({ live, name: 'archive' }).glance.neededBy).toBe('')
+  })
   const [KEPT, REMOVED] = ['1'.repeat(36), '2'.repeat(36)]
 
   it.each([
