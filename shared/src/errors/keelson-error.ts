@@ -46,6 +46,7 @@ export type Reason =
   | 'partly-restored'
   | 'compacted'
   | 'port-taken'
+  | 'peer-not-ready'
   | 'locked'
   | 'node-disconnected'
   | 'newer-records'

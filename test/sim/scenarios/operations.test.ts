@@ -1,5 +1,6 @@
 /** Operations must be able to end, and cancelling one must not cost data or availability. */
 import { createSnapshotCommand } from '@keelson/coordinator/kinds'
+import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
 import { ACTOR } from '../admin.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
@@ -124,4 +125,31 @@ it('rolls back to a snapshot that was taken after a cancelled resize', () =>
       phase: 'Ready',
       actualSizeBytes: sizeBytes,
     })
+  }))
+
+it('finishes a move to a tiebreaker whose peers refuse its disk at first', () =>
+  runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
+    const status = () => state().volumes.get('v')!.status
+    await createVolume('v', { replicas: 2 })
+    const [fromNode = '', , toNode = ''] = status().replicas.map(({ node }) => node)
+
+    let isRefused = false
+    const beforeCall = async () => {
+      if (isRefused) throw new KeelsonError('UNAVAILABLE', 'refused', { reason: 'peer-not-ready' })
+    }
+    const { replicated } = host(toNode)
+    const { createDriver } = replicated
+    replicated.createDriver = (options) => createDriver({ ...options, beforeCall })
+    faults.killAgent(toNode)()
+    await wait(3_000)
+
+    isRefused = true
+    await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+    const { operation } = status().move!
+    await wait(5_000)
+    expect(status().replicas[2]).toMatchObject({ phase: 'Pending', message: 'refused' })
+
+    isRefused = false
+    await until(() => !status().move)
+    expect(state().operations.get(operation)!.phase).toBe('Succeeded')
   }))

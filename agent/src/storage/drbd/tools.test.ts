@@ -1,4 +1,4 @@
-/** The exit codes of drbdmeta, which differ between releases of drbd-utils. */
+/** The errors of DRBD's tools. The exit codes of drbdmeta differ between releases of drbd-utils. */
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import { expect, it } from 'vitest'
 import { createDrbdTools } from './tools.ts'
@@ -22,3 +22,22 @@ it.each([10, 20])(
     await expect(metaExitingWith(code)).rejects.toThrow(`exited with ${code}`)
   },
 )
+
+it('recognizes a peer that still has this node as diskless', async () => {
+  // As recorded from DRBD 9.3.3.
+  const stderr = [
+    '1000: State change failed: (-10) State change was refused by peer node',
+    'additional info from kernel:',
+    'Probably this node is marked as intentional diskless on a peer',
+  ].join('\n')
+  const local = createLocalRunner()
+  const args = ['-c', 'echo "$0" >&2; exit 1', stderr]
+  const tools = createDrbdTools({
+    ...local,
+    run: (command) => local.run({ ...command, file: 'sh', args }),
+  })
+
+  await expect(tools.adm('v.conf', ['adjust', 'v'])).rejects.toMatchObject({
+    reason: 'peer-not-ready',
+  })
+})

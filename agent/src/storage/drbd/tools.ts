@@ -71,6 +71,14 @@ function explain(error: KeelsonError): KeelsonError {
       reason: 'in-use',
       details,
     })
+
+  // A tiebreaker can get its disk before its peers have applied the new configuration.
+  if (/intentional diskless on a peer/.test(text)) {
+    return new KeelsonError('UNAVAILABLE', 'waiting for its peers to accept its disk', {
+      reason: 'peer-not-ready',
+    })
+  }
+
   const said = details.find((line) => /Failure: |State change failed: /.test(line))
   const problem = said?.replace(/^.*?(Failure|State change failed): (\(-?\d+\) )?/, '')
   const message = problem === undefined ? error.message : `${error.message}: ${problem}`

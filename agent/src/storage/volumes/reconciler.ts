@@ -4,14 +4,7 @@
  */
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
-import type {
-  DesiredState,
-  NodeHypervisor,
-  ObservedPool,
-  ObservedReplica,
-  ObservedSnapshot,
-} from '@keelson/shared/model'
-import { formatSize } from '@keelson/shared/model'
+import type { DesiredState, NodeHypervisor } from '@keelson/shared/model'
 import {
   type Clock,
   createSteadyClock,
@@ -21,8 +14,7 @@ import {
   type Timer,
 } from '@keelson/shared/runtime'
 import type { ProvisionedItem } from '../../ledger/index.ts'
-import { type CreateDriver, describeError, startRunner } from '../../reconcile/index.ts'
-import { asConnecting } from '../drbd/index.ts'
+import { type CreateDriver, startRunner } from '../../reconcile/index.ts'
 import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
 import { withholdEpoch } from './epochs.ts'
 import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
@@ -38,11 +30,12 @@ import {
   toPoolConfig,
 } from './plan.ts'
 import type { ReplicaPlanCache } from './plan-cache.ts'
-import type { StorageCapabilities, StorageItemPlan } from './plan-context.ts'
+import type { StorageCapabilities } from './plan-context.ts'
 import { createPoolScanner, LOW_SPACE_MAX_AGE_MS } from './pool-scanner.ts'
 import { createProvisioningRecorder } from './provisioning-recorder.ts'
 import { performQuiesced, quiesceAndSuspend, suspendOrPause } from './quiesce.ts'
 import { type ItemKey, isProvisioningStep, isStorageStep, type Step } from './step.ts'
+import { show, whileConnecting, withProgress } from './step-status.ts'
 import { createTransferSource } from './transfer-source.ts'
 import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
@@ -338,67 +331,4 @@ function cancelUnwanted(desired: DesiredState, executor: Executor): void {
 
 function absent<T extends { readonly intent: string }>(items: readonly T[]): readonly T[] {
   return items.filter(({ intent }) => intent === 'Absent')
-}
-
-type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
-
-/** The item as planned, with what its step and the record of it have come to. */
-function show<T extends Reported>(
-  { item, observed, step, uncertain, made }: StorageItemPlan<T>,
-  { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
-  before: ReadonlyMap<string, T>,
-): T {
-  const running = executor.running(item)
-  if (!(step || uncertain || made || running)) return observed
-  const uid = item.slice(item.indexOf('/') + 1)
-  if (uncertain) return before.get(uid) ?? observed
-  // Never confirm that something is gone while it may still be in the making.
-  if (step === undefined && running && observed.phase === 'Absent')
-    return { ...observed, phase: 'Pending', message: 'being stopped' }
-  // A device has no disk for the moment between being made and getting one.
-  const isNews = observed.phase === 'Failed' && before.get(uid)?.phase !== 'Failed'
-  if (isNews && running?.step.type === 'EnsureResource')
-    return { ...observed, phase: 'Pending', message: 'being set up' }
-  const failure = step && executor.failure(step)
-  if (failure === undefined) {
-    if (!made || !unrecorded) return observed
-    return { ...observed, message: `made, but not recorded: ${describeError(unrecorded)}` }
-  }
-  const phase = observed.phase === 'Ready' || 'locked' in observed ? observed.phase : 'Failed'
-  const port = failure.error.reason === 'port-taken' && portOf(failure.step)
-  const message = describeError(failure.error)
-  return { ...observed, phase, message, ...(port && { takenPort: port }) }
-}
-
-function portOf(step: Step): number | undefined {
-  return step.type === 'EnsureResource' ? step.resource.port : undefined
-}
-
-/** Peers are added to the kernel one by one, so a missing peer is not yet StandAlone. */
-function whileConnecting(
-  shown: ObservedReplica,
-  { item }: StorageItemPlan<ObservedReplica>,
-  executor: Executor,
-): ObservedReplica {
-  const { replication } = shown
-  const step = executor.running(item)?.step
-  if (!replication || step?.type !== 'EnsureResource') return shown
-  const peers = replication.peers.map(asConnecting)
-  // The first sync promotes the device briefly, which an attach must not mistake for its own work.
-  const { firstSync, primary } = step.resource.replication
-  const isSeeding = firstSync !== undefined && !primary && replication.role === 'Primary'
-  const phase = isSeeding && shown.phase === 'Ready' ? 'Pending' : shown.phase
-  return { ...shown, phase, replication: { ...replication, peers } }
-}
-
-function withProgress<T extends ObservedReplica | ObservedSnapshot>(
-  shown: T,
-  { item }: StorageItemPlan<T>,
-  executor: Executor,
-): T {
-  const progress = executor.running(item)?.progress
-  if (progress === undefined || shown.phase !== 'Pending') return shown
-  const { copiedBytes, note, totalBytes } = progress
-  const message = note ?? `copied ${formatSize(copiedBytes)} of ${formatSize(totalBytes)}`
-  return { ...shown, message, copiedBytes }
 }

@@ -67,7 +67,11 @@ function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase'
   // A tiebreaker that is becoming diskful may report once more before it receives that change.
   const awaitsDisk =
     isDiskful(replica) && !wasProvisioned(replica) && replication.disk === 'Diskless'
-  if (awaitsDisk && phase !== 'Failed') return { phase: 'Pending', message: 'being set up' }
+  if (awaitsDisk && phase !== 'Failed') {
+    const cause = phase === 'Pending' ? message : ''
+    return { phase: 'Pending', message: cause || 'being set up' }
+  }
+
   const judged = isDiskful(replica)
     ? judgeData(replication, Math.max(item.sizeBytes, 1))
     : judgeReach(replication)
