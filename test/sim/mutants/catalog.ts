@@ -43,7 +43,7 @@ export const GUARDS = {
   whyNoQuorumFailover: coordinator('vms/vm/quorum-failover'),
   failoverDelayMs: coordinator('vms/vm/failover-delay', 0),
   mayNeedParkedSource: coordinator('storage/replica/parked-source', false),
-  findDroppedReplicas: coordinator('cluster/recovery/volumes', []),
+  findFormerPeers: coordinator('cluster/recovery/volumes', []),
   whyPrimaryWouldHang: coordinator('storage/replica/removal'),
   isProtected: { file: 'coordinator/src/nodes/dispatch/held-deletions.ts', permit: false },
   startWatchdog: agent('vms/watchdog/watchdog', { isFenced: () => false, stop: () => undefined }),

@@ -208,35 +208,6 @@ it('restarts a VM that had migrated to its tiebreaker, which was then unreachabl
     await until(() => isWriting('web'))
   }))
 
-it.each(['attached', 'detached'])(
-  'does not reconnect a replaced primary to the %s replica that has written since',
-  (use) =>
-    runScenario({}, async ({ createVolume, faults, run, state, until, wait, world }) => {
-      const replicas = () => state().volumes.get('v')!.status.replicas
-      await createVolume('v', { replicas: 2 })
-      const [replaced = '', survivor = ''] = replicas().map(({ node }) => node)
-      await run('AttachVolume', { ...ATTACH, node: replaced })
-      await wait(3_000)
-      const backup = world.disk.clone()
-
-      const reconnect = faults.isolate(replaced)
-      await until(() => replicas()[0]!.phase === 'Deleting')
-      await wait(3_000)
-      await run('AttachVolume', { ...ATTACH, node: survivor })
-      await wait(3_000)
-      if (use === 'detached') await run('DetachVolume', { volume: 'v', node: survivor })
-      await wait(1_000)
-
-      faults.restore(backup)
-      await wait(20_000)
-      reconnect()
-      await wait(60_000)
-
-      // Its deletion is held.
-      expect(replicas()[0]).toMatchObject({ node: replaced, phase: 'Deleting' })
-    }),
-)
-
 it('keeps the replica of an unreachable guest while its deletion would be held', () =>
   runScenario({ nodes: 5 }, async (scenario) => {
     const { createVm, createVolume, faults, isWriting, run, state, until, wait, world } = scenario

@@ -13,7 +13,7 @@ import {
   type VolumeVerification,
 } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
-import { readsAsZeros } from '../../kinds/index.ts'
+import { isFormerPeer, readsAsZeros } from '../../kinds/index.ts'
 import {
   connectedReplicas,
   firstReplica,
@@ -41,7 +41,7 @@ export function desiredReplication(
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
   const parked = parkedNode(state, volume) === replica.node
   const connected = connectedReplicas(state, volume)
-  const peers = parked ? [] : connected.flatMap((peer) => desiredPeer(state, replica, peer))
+  const peers = parked ? [] : connected.flatMap((peer) => desiredPeer(state, volume, replica, peer))
   const firstSync = firstSyncOf(state, volume, replica)
   const shared = attachments.find(({ expiresAt }) => expiresAt !== undefined)?.expiresAt
   const forced = attachments.find((one) => one.node === replica.node && one.overridesQuorum)
@@ -83,20 +83,21 @@ function tokenOf({ finishedAt, operation }: VolumeVerification): string {
   return finishedAt === undefined ? operation : ''
 }
 
-function desiredPeer(state: StateView, own: Replica, peer: Replica): DesiredPeer[] {
+function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Replica): DesiredPeer[] {
   const { drbdMinor: minor, drbdNodeId: nodeId, drbdPort: port, node, role } = peer
   if (node === own.node) return []
   if (nodeId === undefined || minor === undefined || port === undefined) return []
   const record = state.nodes.get(node)
+  const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
   const address =
-    record && (!replicationProfileOf(record) || replicationAddressProblem(record))
+    isUnusable || isFormerPeer(volume, own.node, node)
       ? placeholderAddress(state, own.node, nodeId)
       : record?.status.replication?.address
   return address === undefined ? [] : [{ node, nodeId, address, port, minor, role }]
 }
 
 /**
- * A reserved address (RFC 5737, RFC 6666) for a peer that lacks DRBD or a usable address. Leaving
+ * A reserved address (RFC 5737, RFC 6666) for a peer that cannot or must not be reached. Leaving
  * the peer out would make DRBD forget its vote and the blocks that it has missed.
  */
 function placeholderAddress(state: StateView, ownNode: string, peerId: number): string {

@@ -138,9 +138,13 @@ export function forceSecondary(group: ReplicaGroup, member: Member): void {
 
 /** How `member` knows `other`; undefined if the two do not mean the same. */
 function peerConfig(member: Member, other: Member) {
-  const { nodeId, port } = other.config
+  const { nodeId, port, replication } = other.config
   return member.config.replication.peers.find(
-    (peer) => peer.node === nodeOf(other) && peer.nodeId === nodeId && peer.port === port,
+    (peer) =>
+      peer.node === nodeOf(other) &&
+      peer.nodeId === nodeId &&
+      peer.port === port &&
+      peer.address === replication.address,
   )
 }
 

@@ -13,18 +13,17 @@ import {
 import { createDraft, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { withCurrent } from '../../storage/replica/current-replicas.ts'
+import { withNewEpoch } from '../../storage/replica/epochs.ts'
+import { wasRemovedAfterBackup, withFormerPeer } from '../../storage/replica/former-peers.ts'
 import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
 import {
   hasUnrecordedWriter,
   withUnrecordedWriter,
-  wouldHoldDeletion,
 } from '../../storage/replica/unrecorded-writers.ts'
 import {
   findReplica,
   putVolume,
-  touchNodes,
   withoutAttachment,
-  withReplicasDeleting,
   withStatus,
 } from '../../storage/replica/volume-record.ts'
 
@@ -47,29 +46,28 @@ export function decideRecoverReplica(
     volume = withUnrecordedWriter(volume, writer, stamp.now)
   }
 
+  for (const peer of findFormerPeers(state, stored, node, report)) {
+    volume = withFormerPeer(volume, node, peer, stamp.now)
+
+    // Its next report tells whether it still has the old data.
+    if (state.table('node').get(peer)?.awaitsReport) continue
+    volume = withNewEpoch(state, volume, (one) => one.node === peer)
+  }
+
   // A restored attachment would promote its node again, without the checks of an attach.
   for (const { node: attached } of stored.status.attachments ?? []) {
     const last = attached === node ? report : findReplica(stored, attached)
-    const isObsolete =
-      hasUnrecordedWriter(volume) || (attached === node && hasNewerEpoch(stored, node, report))
+    const mayBeStale = hasUnrecordedWriter(volume) || wasRemovedAfterBackup(volume, attached)
+    const isObsolete = mayBeStale || (attached === node && hasNewerEpoch(stored, node, report))
     const { quorum, role } = last?.replication ?? {}
 
     // A primary without quorum writes nothing now, but would resume once it regains quorum.
-    const isInUse = role === 'Primary' && !(quorum === false && hasUnrecordedWriter(volume))
+    const isInUse = role === 'Primary' && !(quorum === false && mayBeStale)
     if (!isObsolete || isInUse) continue
 
     volume = withoutAttachment(volume, attached)
     draft.touchNode(attached)
     draft.event('Warning', 'VolumeDetached', `volume/${name}`, `from ${attached}, after the backup`)
-  }
-
-  for (const dropped of findDroppedReplicas(state, stored, node, report)) {
-    touchNodes(draft, volume)
-    const retired = withReplicasDeleting(volume, (one) => one.node === dropped)
-    volume = withoutAttachment(retired, dropped)
-
-    const message = `${node} dropped the replica on ${dropped} after the backup`
-    draft.event('Warning', 'ReplicaRetired', `volume/${name}`, message)
   }
 
   if (volume !== stored) putVolume(draft, volume)
@@ -112,35 +110,25 @@ function withoutBypassedReplicas(
   return withCurrent(volume, (one) => isCurrent(one) && !isBypassed(one))
 }
 
-/**
- * The nodes whose replicas have left the volume since the backup. They must not become peers again:
- * DRBD 9 need not begin a data generation for writes that only a former peer misses, so it can take
- * their data for current, and resync from it.
- */
-function findDroppedReplicas(
+/** The nodes whose data replicas this node has stopped replicating to since the backup. */
+function findFormerPeers(
   state: StateView,
   volume: Volume,
   node: string,
   report: ObservedReplica,
 ): readonly string[] {
-  const { disk, peers = [], quorum } = report.replication ?? {}
-  const { initialized, move, rollback } = volume.status
-  const copies = dataReplicas(volume).map((one) => one.node)
-  if (!initialized || move || rollback || report.volumeUid !== contentUidOf(volume)) return []
+  if (!report.replication || report.volumeUid !== contentUidOf(volume)) return []
 
-  // On DRBD 8.4, the agent begins a generation itself when the peer changes.
+  // On DRBD 8.4, the agent begins a data generation itself when the peer changes.
   if (isLimitedToTwoNodes(state, volume)) return []
 
   // A node with an older configuration may simply not know of a replica yet.
-  if (!copies.includes(node) || !hasNewerEpoch(volume, node, report)) return []
+  if (!hasNewerEpoch(volume, node, report)) return []
 
-  // The node must have every write, and must not have been dropped itself.
-  const reachesAll = peers.every((peer) => isLinked(peer) && peer.role !== 'Primary')
-  if (disk !== 'UpToDate' || quorum === false || !reachesAll) return []
-
-  // Their data stays until an administrator confirms the deletion.
-  const members = [node, ...peers.map((peer) => peer.node)]
-  return copies.filter((one) => !members.includes(one) && wouldHoldDeletion(state, volume, one))
+  const members = [node, ...report.replication.peers.map((peer) => peer.node)]
+  return dataReplicas(volume)
+    .map((one) => one.node)
+    .filter((one) => !members.includes(one))
 }
 
 /** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */

@@ -158,6 +158,9 @@ function isProvenCurrent(state: StateView, volume: Volume, own: Replica): boolea
   if (!isFresh(state, own) || own.replication?.disk !== 'UpToDate') return false
   if (!hasUsableData(volume, own)) return false
 
+  // After a restore, the report on record is as old as the backup.
+  if (state.table('node').get(own.node)?.awaitsReport) return false
+
   // The data in use is the volume's data, and so is the only copy.
   const rivals = rivalsOf(volume, own)
   if (rivals.length === 0 || servesVolume(volume, own)) return true

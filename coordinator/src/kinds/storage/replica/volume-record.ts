@@ -25,6 +25,7 @@ import {
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { afterReboot } from './diskless-writers.ts'
+import { pruneFormerPeers } from './former-peers.ts'
 import { settleHandover } from './handover.ts'
 import { applySafetyRule } from './safety-rule.ts'
 
@@ -132,7 +133,7 @@ export const HEALED = 'Healed'
 
 /** Puts a volume with what follows from its replicas: its phase, and what is of no interest now. */
 export function putVolume(draft: Draft, given: Volume): void {
-  const wanted = settleHandover(draft, given)
+  const wanted = pruneFormerPeers(settleHandover(draft, given))
   const { name } = wanted.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
   const { attachments = [], conditions, discardingNode, replicas } = wanted.status

@@ -14,6 +14,7 @@ import type { Draft } from '../../../state/index.ts'
 import { isImageCopy, removeImageCacheEntry } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { firstFree } from '../replica/allocation.ts'
+import { readmitEmptyReplica } from '../replica/former-peers.ts'
 import { volumeMove } from '../replica/move.ts'
 import { followOutOfSync } from '../replica/out-of-sync.ts'
 import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
@@ -57,7 +58,7 @@ export function recordReplica(
   const next = replicaWithReport(replica, item, draft.stamp.now)
   const told = updateSplitBrainCondition(
     draft,
-    applyReportToVolume(draft, progressed, next, item),
+    readmitEmptyReplica(draft, applyReportToVolume(draft, progressed, next, item), next),
     next,
   )
   const known = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(told, node, item))

@@ -1,0 +1,71 @@
+/**
+ * Keeps a restored cluster state from reconnecting a replica that was removed after its backup.
+ * DRBD 9 begins no data generation for writes that only a former peer misses. It would take that
+ * peer's data for current, and could resync from it.
+ */
+import { type Replica, setCondition, type Volume } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
+
+/** The type of a condition, which ends with "NODE/PEER". */
+const FORMER_PEER = 'FormerPeer.'
+
+/** Records that `node` no longer had the replica on `peer` in its DRBD configuration. */
+export function withFormerPeer(volume: Volume, node: string, peer: string, now: number): Volume {
+  const remove = `keelson volume replica remove ${volume.meta.name} --node ${peer}`
+  const conditions = setCondition(
+    volume.status.conditions,
+    {
+      type: conditionType(node, peer),
+      status: 'True',
+      reason: 'Restored',
+      message: `the replica on ${peer} was removed after the restored backup, so ${node} does not connect to it; remove it again: ${remove}`,
+    },
+    now,
+  )
+
+  return { ...volume, status: { ...volume.status, conditions } }
+}
+
+/** Whether `node` must not connect to the replica on `peer`. */
+export function isFormerPeer({ status }: Volume, node: string, peer: string): boolean {
+  return status.conditions.some(({ type }) => type === conditionType(node, peer))
+}
+
+/** Whether any node must not connect to the replica on `peer`. */
+export function wasRemovedAfterBackup(volume: Volume, peer: string): boolean {
+  return volume.status.replicas.some(({ node }) => isFormerPeer(volume, node, peer))
+}
+
+/** Reconnects a replica that has just reported an Inconsistent disk: DRBD never syncs from one. */
+export function readmitEmptyReplica(draft: Draft, volume: Volume, reported: Replica): Volume {
+  if (reported.replication?.disk !== 'Inconsistent') return volume
+
+  for (const { node } of volume.status.replicas) {
+    if (isFormerPeer(volume, node, reported.node)) draft.touchNode(node)
+  }
+  return keepPairs(volume, (_, peer) => peer !== reported.node)
+}
+
+/** Forgets the pairs of which either replica has left the volume. */
+export function pruneFormerPeers(volume: Volume): Volume {
+  const isMember = (name: string): boolean =>
+    volume.status.replicas.some(({ node, phase }) => node === name && phase !== 'Deleting')
+
+  return keepPairs(volume, (node, peer) => isMember(node) && isMember(peer))
+}
+
+function conditionType(node: string, peer: string): string {
+  return `${FORMER_PEER}${node}/${peer}`
+}
+
+function keepPairs(volume: Volume, isKept: (node: string, peer: string) => boolean): Volume {
+  const conditions = volume.status.conditions.filter(({ type }) => {
+    if (!type.startsWith(FORMER_PEER)) return true
+
+    const [node = '', peer = ''] = type.slice(FORMER_PEER.length).split('/')
+    return isKept(node, peer)
+  })
+
+  if (conditions.length === volume.status.conditions.length) return volume
+  return { ...volume, status: { ...volume.status, conditions } }
+}
