@@ -6,11 +6,13 @@ const ATTACH = { volume: 'v', sharedMs: 0, force: false }
 
 const CASES = [2, 3].flatMap((replicas) =>
   ['attached', 'detached'].flatMap((use) =>
-    ['no other fault', 'a move in the backup', 'an unreachable peer'].map((obstacle) => ({
-      replicas,
-      use,
-      obstacle,
-    })),
+    ['no other fault', 'a move in the backup', 'an unreachable peer', 'a power cut'].map(
+      (obstacle) => ({
+        replicas,
+        use,
+        obstacle,
+      }),
+    ),
   ),
 )
 
@@ -40,6 +42,7 @@ it.each(CASES)(
       await wait(1_000)
 
       if (obstacle === 'an unreachable peer') faults.isolate(status().replicas.at(-1)!.node)
+      if (obstacle === 'a power cut') for (const { name } of world.hosts) faults.powerOff(name)
       await wait(1_000)
       faults.restore(backup)
       await wait(5_000)
@@ -52,6 +55,14 @@ it.each(CASES)(
       expect(connections.length).toBeGreaterThan(0)
       expect(connections).not.toContain('Connected')
       expect(status().replicas[0]!.quorumHistory).toBe('Absent')
+
+      // Without quorum, nothing proves that the survivor has every write.
+      if (replicas === 2 && obstacle === 'a power cut') {
+        const refusal = await scenario.attempt('RemoveReplica', { volume: 'v', node: replaced })
+        expect(refusal?.message).toContain(`keelson volume resolve v --discard ${replaced}`)
+        await run('ResolveSplitBrain', { volume: 'v', discardNode: replaced })
+        await wait(20_000)
+      }
 
       // The remedy that the volume's condition names.
       await run('RemoveReplica', { volume: 'v', node: replaced })
@@ -87,3 +98,21 @@ it.each(['before', 'after'])(
       expect(status().replicas.at(-1)).toMatchObject({ node: toNode, phase: 'Ready' })
     }),
 )
+
+it('reconnects unchanged replicas that report before DRBD is up', () =>
+  runScenario({}, async ({ createVolume, faults, run, state, until, wait, world }) => {
+    const status = () => state().volumes.get('v')!.status
+    await createVolume('v', { replicas: 2 })
+    const backup = world.disk.clone()
+    await run('AttachVolume', { ...ATTACH, node: status().replicas[0]!.node })
+    await wait(3_000)
+
+    for (const { name } of world.hosts) faults.powerOff(name)
+    faults.restore(backup)
+    await wait(5_000)
+    faults.repair()
+    await wait(20_000)
+
+    await until(() => status().phase === 'Ready')
+    expect(status().conditions.filter(({ reason }) => reason === 'Restored')).toEqual([])
+  }))

@@ -9,7 +9,7 @@ import type { Step } from './step.ts'
 /** Acknowledges no epoch. */
 const NO_EPOCH = 0
 
-/** The plan of a replica with the epoch that it was made in. */
+/** The plan of a replica with the epoch that it was made in, and its peers in that epoch. */
 export function withEpoch(
   context: PlanContext,
   wanted: DesiredReplica,
@@ -17,10 +17,15 @@ export function withEpoch(
 ): StorageItemPlan<ObservedReplica> {
   if (!wanted.replication) return planned
 
+  const knownPeers = {
+    epoch: wanted.replication.epoch ?? NO_EPOCH,
+    nodes: wanted.replication.peers.map(({ node }) => node),
+  }
+
   // After a restart of the agent, the device may be primary although DRBD has not said so yet.
   const knowsKernelState = context.replication?.list() !== undefined
-  const epoch = knowsKernelState ? (wanted.replication.epoch ?? NO_EPOCH) : NO_EPOCH
-  return { ...planned, observed: { ...planned.observed, epoch } }
+  const epoch = knowsKernelState ? knownPeers.epoch : NO_EPOCH
+  return { ...planned, observed: { ...planned.observed, epoch, knownPeers } }
 }
 
 /** The report without its epoch while a step from an earlier one may still promote the device. */

@@ -298,6 +298,11 @@ export const observedPoolCodec = to.record<pb.ObservedPool, model.ObservedPool>(
   locked: to.optional(to.bool),
 })
 
+export const knownPeersCodec = to.record<pb.KnownPeers, model.KnownPeers>({
+  epoch: to.int64,
+  nodes: to.texts,
+})
+
 export const observedReplicaCodec = to.record<pb.ObservedReplica, model.ObservedReplica>({
   volumeUid: to.text,
   phase: itemPhaseCodec,
@@ -313,6 +318,7 @@ export const observedReplicaCodec = to.record<pb.ObservedReplica, model.Observed
   copiedBytes: to.optional(to.int64),
   receivedTransfer: to.optional(to.text),
   epoch: to.optional(to.int64),
+  knownPeers: to.optional(knownPeersCodec),
 })
 
 export const observedSnapshotCodec = to.record<pb.ObservedSnapshot, model.ObservedSnapshot>({

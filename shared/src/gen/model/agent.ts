@@ -558,6 +558,14 @@ export interface ObservedPool {
   readonly locked?: boolean
 }
 
+/** A replica's peers in its node's desired state. Unlike DRBD's state, they are known right after a boot. */
+export interface KnownPeers {
+  /** Epoch of that desired state; 0 if it has none. */
+  readonly epoch: number
+  /** Names of the peers' nodes. */
+  readonly nodes: readonly string[]
+}
+
 /** How a replica fares. */
 export interface ObservedReplica {
   /** UUID of the volume. */
@@ -591,6 +599,8 @@ export interface ObservedReplica {
    * if work for an earlier epoch may still take effect. Agents before 0.5.0 leave it out.
    */
   readonly epoch?: number
+  /** What the node was last told about its peers. Absent without replication, and before 0.5.0. */
+  readonly knownPeers?: KnownPeers
 }
 
 /** How a snapshot fares. */

@@ -48,6 +48,7 @@ export function decideRecoverReplica(
 
   for (const peer of findFormerPeers(state, stored, node, report)) {
     volume = withFormerPeer(volume, node, peer, stamp.now)
+    volume = withCurrent(volume, (one) => isCurrent(one) && one.node !== peer)
 
     // Its next report tells whether it still has the old data.
     if (state.table('node').get(peer)?.awaitsReport) continue
@@ -115,24 +116,31 @@ function findFormerPeers(
   state: StateView,
   volume: Volume,
   node: string,
-  report: ObservedReplica,
+  { knownPeers, volumeUid }: ObservedReplica,
 ): readonly string[] {
-  if (!report.replication || report.volumeUid !== contentUidOf(volume)) return []
+  if (!knownPeers || volumeUid !== contentUidOf(volume)) return []
+
+  // A node that the backup does not list gets no desired state for the volume.
+  if (!findReplica(volume, node)) return []
 
   // On DRBD 8.4, the agent begins a data generation itself when the peer changes.
   if (isLimitedToTwoNodes(state, volume)) return []
 
   // A node with an older configuration may simply not know of a replica yet.
-  if (!hasNewerEpoch(volume, node, report)) return []
+  if (!hasNewerEpoch(volume, node, knownPeers)) return []
 
-  const members = [node, ...report.replication.peers.map((peer) => peer.node)]
+  const members = [node, ...knownPeers.nodes]
   return dataReplicas(volume)
     .map((one) => one.node)
     .filter((one) => !members.includes(one))
 }
 
 /** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */
-function hasNewerEpoch(volume: Volume, node: string, { epoch = 0 }: ObservedReplica): boolean {
+function hasNewerEpoch(
+  volume: Volume,
+  node: string,
+  { epoch = 0 }: Pick<ObservedReplica, 'epoch'>,
+): boolean {
   return epoch > (findReplica(volume, node)?.epoch ?? 0)
 }
 

@@ -7,6 +7,7 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
+import { wasRemovedAfterBackup } from './former-peers.ts'
 import { replicasNewerThan } from './newer-data.ts'
 import { writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas } from './preconditions.ts'
@@ -118,6 +119,17 @@ function whyStale(state: StateView, volume: Volume, own: Replica): MembershipObs
   if (!newer) return undefined
 
   const problem = `${newer.node} may have writes that ${own.node} lacks`
+
+  // DRBD is not allowed to compare these two, so only an administrator can decide.
+  const former = [own.node, newer.node].find((node) => wasRemovedAfterBackup(volume, node))
+  if (former) {
+    const discard = `keelson volume resolve ${volume.meta.name} --discard ${former}`
+    return {
+      problem,
+      remedy: `${former} was removed after the restored backup; to give up its data: ${discard}`,
+    }
+  }
+
   if (usableReplicas(state, volume).some(({ node }) => node === newer.node)) {
     // Between connected replicas, the proof comes with their next reports.
     if (newer.evidence === 'Missing' && isConnected(own, newer.node)) {

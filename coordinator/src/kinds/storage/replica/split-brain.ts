@@ -16,6 +16,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { isConnected, isQuorate, outOfSyncBytes } from './connections.ts'
+import { isFormerPeer } from './former-peers.ts'
 import { dataReplicas } from './preconditions.ts'
 import { isUsedOn } from './unreachable-node.ts'
 import {
@@ -47,9 +48,11 @@ export function decideResolveSplitBrain(
     )
   // Nodes retry periodically, and are briefly not StandAlone while they do.
   const isKnown = hasSplitBrain(volume)
-  const winners = copies.filter(
-    (one) => one !== loser && (areApart(one, loser) || (isKnown && !isConnected(one, loser.node))),
-  )
+  const refusesLoser = (one: Replica): boolean =>
+    areApart(one, loser) ||
+    isFormerPeer(volume, one.node, loser.node) ||
+    (isKnown && !isConnected(one, loser.node))
+  const winners = copies.filter((one) => one !== loser && refusesLoser(one))
   if (winners.length === 0)
     refuseVolume(volume, `has no split brain: ${discardNode} has no known changes to discard`)
   if (!winners.some(({ phase }) => phase === 'Ready'))
