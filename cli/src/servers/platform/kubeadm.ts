@@ -1,5 +1,6 @@
 /** Creates the Kubernetes cluster with kubeadm, and joins nodes to it. */
 import { KeelsonError } from '@keelson/shared/errors'
+import { quoteShellWord } from '@keelson/shared/exec'
 import { runOn, writeFiles } from '../host/index.ts'
 import {
   type JoinSecret,
@@ -18,6 +19,7 @@ import {
   KUBECTL,
   PKI,
   PROGRAMS,
+  STORE_CLIENT,
 } from './layout.ts'
 import { LAYER_NAMESPACE, LAYER_SECRET } from './manifests.ts'
 import type { PlatformPlan, PlatformServer } from './survey.ts'
@@ -37,16 +39,32 @@ const SHARED_KEYS = [
 /** Runs `kubeadm init`, which keeps the certificates of an earlier attempt. */
 export async function initKubernetes(first: PlatformServer, plan: PlatformPlan): Promise<void> {
   await writeFiles(first, kubeadmFiles(plan, first))
-  // The layer's token in a backup was signed with the former cluster's key.
-  const forgetToken = `${KUBECTL} -n ${LAYER_NAMESPACE} delete secret ${LAYER_SECRET} --ignore-not-found >>${LOG_FILE}`
+  if (plan.restoredFrom) await deleteFormerCredentials(first)
 
   await runKubeadm(
     first,
     `checked init --skip-token-print
-    ${plan.restoredFrom ? forgetToken : ''}
     mark ${CONTROL_MARK}
     mark ${JOINED_MARK} ${plan.version}`,
   )
+}
+
+/**
+ * A backup has the former cluster's CA certificate, and a token that was signed with its key. This
+ * must precede the kubelet's start, because a pod reads the CA only once. All are created again.
+ */
+async function deleteFormerCredentials(server: PlatformServer): Promise<void> {
+  const configMaps = await runOn(
+    server,
+    `${STORE_CLIENT} get --prefix --keys-only /registry/configmaps/`,
+  )
+  const keys = [
+    ...configMaps.split('\n').filter((key) => key.endsWith('/kube-root-ca.crt')),
+    '/registry/configmaps/kube-system/extension-apiserver-authentication',
+    `/registry/secrets/${LAYER_NAMESPACE}/${LAYER_SECRET}`,
+  ]
+
+  for (const key of keys) await runOn(server, `${STORE_CLIENT} del ${quoteShellWord(key)}`)
 }
 
 /** Runs `kubeadm join` on a server that has not finished it. */
