@@ -44,6 +44,8 @@ spec:
             - --bgp-graceful-restart
             # A new pod has no traffic until its policies apply.
             - --netpol-default-deny
+            # After a flush of nftables, pods get no new connections until the next sync.
+            - --iptables-sync-period=30s
             # Neither a call to EC2's metadata service, nor an unauthenticated admin port.
             - --disable-source-dest-check=false
             - --gobgp-admin-port=0

@@ -52,3 +52,39 @@ table inet keelson-kubernetes {
 }
 `
 }
+
+/** kube-router sets this bit on packets that the NetworkPolicies allow. */
+const ALLOWED_MARK = '0x20000'
+
+/**
+ * Rules that keep pods isolated while all others are missing. `nft flush ruleset` skips a table with
+ * the flag `owner`, which lasts as long as the process that has loaded it.
+ */
+export function renderFirewallGuard({ podNetwork, podSubnet }: PlatformPlan): string {
+  const pods = POD_INTERFACES[podNetwork]
+
+  // Cilium enforces its policies outside nftables.
+  const policyChains = `
+  chain forward {
+    type filter hook forward priority filter + 1
+    ct state established,related accept
+    meta mark & ${ALLOWED_MARK} != 0 accept
+    # kube-router lets any ping pass unmarked, even between tenants.
+    oifname "${pods}" drop
+    icmp type echo-request accept
+    iifname "${pods}" drop
+  }`
+
+  return `# Written by keelson platform install.
+table inet keelson-kubernetes-guard {
+  flags owner
+  chain input {
+    type filter hook input priority filter - 1
+    ct state established,related accept
+    tcp dport ${CONTROL_PORTS.api} accept
+    iifname "${pods}" drop
+    iifname != "lo" ip saddr ${podSubnet} drop
+  }${podNetwork === 'kube-router' ? policyChains : ''}
+}
+`
+}

@@ -4,6 +4,7 @@ import type { Session } from '../../verb/index.ts'
 import { ensurePackages, readSystemdFile, runOn, writeFiles } from '../host/index.ts'
 import { forwardPodTraffic } from '../setup/index.ts'
 import type { Downloads, Installable } from './downloads.ts'
+import { renderFirewallGuard } from './firewall.ts'
 import {
   CONFIG,
   CONTROL_PORTS,
@@ -135,6 +136,7 @@ async function writeSettings(
   const files: Record<string, string> = {
     [`${CONFIG}/containerd.toml`]: CONTAINERD,
     [`${CONFIG}/firewall.nft`]: firewall,
+    [`${CONFIG}/guard.nft`]: renderFirewallGuard(plan),
     [`${CONFIG}/haproxy.cfg`]: renderApiProxy(plan),
     '/etc/modules-load.d/keelson-kubernetes.conf': 'br_netfilter\noverlay\n',
     '/etc/sysctl.d/keelson-kubernetes.conf':
@@ -152,7 +154,7 @@ async function writeSettings(
   )
     files[cniFile] = JSON.stringify(POD_NETWORK)
 
-  for (const script of ['etcdctl', 'stop-pods']) {
+  for (const script of ['etcdctl', 'keep-firewall', 'run-layer', 'stop-pods']) {
     const content = await readSystemdFile(`kubernetes/${script}`)
     await writeFiles(server, [{ path: `${CONFIG}/${script}`, content, mode: '755' }])
   }
