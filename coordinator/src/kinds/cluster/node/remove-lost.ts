@@ -158,7 +158,11 @@ function refuseVms(state: StateView, node: string): void {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `VM "${vm}" uses volume "${name}", which is on node "${node}" only`,
-      { reason: 'in-use', details: ['delete the VM or detach the disk first'] },
+      // Without --force, the deletion would wait for the lost node to stop the VM.
+      {
+        reason: 'in-use',
+        details: [`first detach the disk, or run: keelson vm delete ${vm} --force`],
+      },
     )
   }
 }
