@@ -15,7 +15,13 @@ components:
       operator: { replicas: 1 }
     objects: []
   fluxcd-operator: {}
-  fluxcd: {}
+  fluxcd:
+    # All components here are HelmReleases, so the other controllers would only take memory.
+    apis: [helm.toolkit.fluxcd.io, source.toolkit.fluxcd.io]
+    values:
+      instance:
+        components: [source-controller, helm-controller]
+        distribution: { version: 2.8.x, artifact: "" }
   metallb:
     optional: true
     values:
