@@ -4,9 +4,9 @@ import { basename, dirname, join } from 'node:path'
 import { KUBERNETES_VERSION, PAUSE_IMAGE, PINS } from '../../cli/src/servers/index.ts'
 import { runCommand } from '../kubernetes/node/command.ts'
 import { type ImageSpec, saveImage } from '../kubernetes/node/images.ts'
-import { BUSYBOX, PAUSE, programImage, sidecarImages } from '../kubernetes/node/stand-ins.ts'
+import { BUSYBOX, programImage, sidecarImages } from '../kubernetes/node/stand-ins.ts'
 import { POSTGRES } from '../kubernetes/operators/apps/cloudnative-pg.ts'
-import { suppliedFluxImages } from '../kubernetes/operators/flux.ts'
+import { PLATFORM_FLUX_PARTS, platformFluxImages } from '../kubernetes/operators/flux.ts'
 import { suppliedPart } from '../kubernetes/operators/supplied-parts.ts'
 import { kubernetesProgram } from '../kubernetes/programs.ts'
 
@@ -17,6 +17,8 @@ const ETCD = ['etcd', 'etcdctl', 'etcdutl']
 export const PLATFORM_PARTS: readonly string[] = [
   ...CONTAINERD,
   ...ETCD,
+  ...PLATFORM_FLUX_PARTS,
+  'flux-manifests',
   'kube-router',
   'cnpg-manager',
   'metallb-controller',
@@ -27,6 +29,12 @@ const NETWORK_TOOLS = {
   debian: ['ipset', 'iptables'],
   script:
     'for tool in ip{,6}tables{,-save,-restore}; do ln -s xtables-nft-multi usr/sbin/$tool; done',
+}
+
+const PAUSE: ImageSpec = {
+  name: PAUSE_IMAGE,
+  // Before an upgrade, kubeadm runs it with -v and waits for its exit.
+  entrypoint: ['sh', '-c', '[ "$0" = -v ] || exec sleep infinity'],
 }
 
 const COREDNS: ImageSpec = {
@@ -76,10 +84,10 @@ export async function buildDownloads(directory: string): Promise<void> {
       ...NETWORK_TOOLS,
     },
     ...(await sidecarImages()).filter(({ name }) => !name.includes('snapshotter')),
-    { ...PAUSE, name: PAUSE_IMAGE },
+    PAUSE,
     COREDNS,
     BUSYBOX,
-    ...suppliedFluxImages(),
+    ...platformFluxImages(),
     ...['controller', 'speaker'].map((name) =>
       programImage(`quay.io/metallb/${name}:v0.16.1`, suppliedPart(`metallb-${name}`)),
     ),

@@ -7,6 +7,7 @@ const DRBD_9 = [
   'cluster-init',
   'failover',
   'interrupted-moves',
+  'platform-power-cut',
   'quorum',
   'random-faults',
   'replica-safety',

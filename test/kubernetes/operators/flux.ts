@@ -1,5 +1,4 @@
 /** The images and the chart mirror with which the test node can install Flux and cert-manager. */
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ChartRepository, startChartRepository } from '../chart-repository.ts'
 import { startContainer } from '../containers.ts'
@@ -40,11 +39,16 @@ export async function addBundleImages(node: TestNode): Promise<void> {
   for (const [part, name] of Object.entries(IMAGES)) await addImage(node, imageOf(part, name))
 }
 
-/** The images of Flux alone; empty unless KEELSON_PARTS has all its programs. */
-export function suppliedFluxImages(): ImageSpec[] {
-  const flux = Object.entries(IMAGES).filter(([, name]) => name.includes('fluxcd/'))
-  const isSupplied = flux.every(([part]) => existsSync(suppliedPart(part)))
-  return isSupplied ? flux.map(([part, name]) => imageOf(part, name)) : []
+/** The programs of Flux that the bundle `platform` runs. */
+export const PLATFORM_FLUX_PARTS: readonly string[] = [
+  'flux-operator',
+  'source-controller',
+  'helm-controller',
+]
+
+/** Their images. */
+export function platformFluxImages(): ImageSpec[] {
+  return PLATFORM_FLUX_PARTS.map((part) => imageOf(part, IMAGES[part]!))
 }
 
 function imageOf(part: string, name: string): ImageSpec {

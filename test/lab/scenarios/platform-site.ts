@@ -15,6 +15,9 @@ import { buildDownloads } from '../platform-downloads.ts'
 /** For `expect.poll`. */
 export const SLOWLY = { interval: 3_000, timeout: 180_000 }
 
+/** The app that the tutorial creates. */
+export const DATABASE = 'tenant-shop/Postgres/db'
+
 /** Set by `startSite`. */
 export let site: Containers
 
@@ -55,6 +58,9 @@ function stdoutOf({ code, stderr, stdout }: CommandResult): string {
 export const attempt = (line: string, killAt?: RegExp) => site.run(line.split(' '), killAt)
 /** Runs the CLI, and returns its output. */
 export const keelson = async (line: string) => stdoutOf(await attempt(line))
+/** The database's endpoints and secrets. */
+export const credentials = async () =>
+  JSON.parse(await keelson(`app credentials show ${DATABASE} -o json`))
 /** Writes a file on the workstation. */
 export const save = (name: string, text: string) => writeFile(join(site.directory, name), text)
 
@@ -91,6 +97,12 @@ export async function reachable(tenant: string, targets: readonly string[]): Pro
   const probes = targets.map((target) => `(! nc -w 3 ${target} -e true || echo ${target}) &`)
   const open = await kubectl(`-n tenant-${tenant} exec web -- sh -c '${probes.join(' ')} wait'`)
   return targets.filter((target) => open.split('\n').includes(target))
+}
+
+/** Whether an address answers a ping from a tenant's pod `web`. */
+export async function pings(tenant: string, address: string): Promise<boolean> {
+  const probe = `ping -c 2 -W 3 ${address} || true`
+  return (await kubectl(`-n tenant-${tenant} exec web -- sh -c '${probe}'`)).includes('bytes from')
 }
 
 /** Probes from a tenant's pod `web`. */

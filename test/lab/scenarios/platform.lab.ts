@@ -1,54 +1,50 @@
 /**
- * The life of `platform install` with real kubeadm, containerd, etcd, kube-router, MetalLB and
+ * The life of `platform install` with real kubeadm, containerd, etcd, kube-router, Flux, MetalLB and
  * CloudNativePG: on one server, then on three. Each test continues where the previous one ended.
  */
+import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { parse, stringify } from 'yaml'
 import { quantityOrZero } from '../../../kubernetes/src/api-server/index.ts'
 import { lacksCharts, lacksParts } from '../../kubernetes/operators/supplied-parts.ts'
 import { DETACH } from '../fresh-containers.ts'
-import { withFlux } from '../platform-charts.ts'
 import { PLATFORM_PARTS } from '../platform-downloads.ts'
 import { assemble } from './counter.ts'
+import { networkTests } from './platform-network.ts'
 import {
   attempt,
   connectNat,
-  expectReach,
+  credentials,
   keelson,
   kubectl,
-  reachable,
-  reachesFromVm,
   SLOWLY,
   save,
   site,
-  startPod,
   startSite,
 } from './platform-site.ts'
 
+const TUTORIAL = readFileSync(
+  new URL('../../../docs/tutorial/first-app.md', import.meta.url),
+  'utf8',
+)
 const YES = '--yes --timeout 4m'
-const INSTALL = `platform install --domain example.org --addresses 192.0.2.200-192.0.2.220 -f lab.yaml ${YES}`
+const INSTALL = `${tutorialCommand('platform install')} -f lab.yaml ${YES}`
 const SETUP = `--emulation ${YES}`
-const DATABASE = 'tenant-shop/Postgres/db'
-const POSTGRES = `
-apiVersion: apps.cozystack.io/v1alpha1
-kind: Postgres
-metadata: { name: db }
-spec:
-  version: v15
-  replicas: 1
-  size: 400Mi
-  vmAccess: true
-  users: { ann: {} }
-  databases: { shop: { roles: { admin: [ann] } } }`
+/** Debian's PostgreSQL on one small server. */
+const LAB_SPEC = { version: 'v15', replicas: 1, size: '400Mi', external: false, vmAccess: true }
 
 const resources = new AsyncDisposableStack()
 const status = () => keelson('cluster status')
 const addNode = (name: string) =>
   keelson(`node add ${site.server(name).url} --pool-directory /mnt/${name} ${SETUP}`)
-const credentials = async () =>
-  JSON.parse(await keelson(`app credentials show ${DATABASE} -o json`))
 const saveAdminConfig = async () => save('admin.conf', await keelson('platform kubeconfig show'))
+
+/** The arguments of one of the tutorial's commands. */
+function tutorialCommand(start: string): string {
+  return TUTORIAL.match(new RegExp(`(?<=^./keelson )${start}[^>\n]*`, 'm'))![0].trim()
+}
 
 async function psql(sql: string): Promise<string> {
   const { endpoints, secrets } = await credentials()
@@ -140,17 +136,19 @@ function installation(): void {
   it('repeats a kubeadm run whose end was not recorded', async () => {
     const a = site.server('a')
     await a.ok('rm -f /etc/keelson-kubernetes/joined')
-    expect(await withFlux(a, keelson(INSTALL))).toContain('Kubernetes is ready')
+    expect(await keelson(INSTALL)).toContain('Kubernetes is ready')
     await saveAdminConfig()
   })
 
   it("runs a tenant's PostgreSQL on a Keelson volume", async () => {
-    await save('postgres.yaml', POSTGRES)
-    await keelson('tenant create shop')
-    await save('shop.conf', await keelson('tenant kubeconfig shop'))
+    const app = parse(/```yaml\n(.*?)```/s.exec(TUTORIAL)![1]!)
+    await save('postgres.yaml', stringify({ ...app, spec: { ...app.spec, ...LAB_SPEC } }))
+
+    await keelson(tutorialCommand('tenant create'))
+    await save('shop.conf', await keelson(tutorialCommand('tenant kubeconfig')))
     await kubectl('apply -f postgres.yaml', 'shop.conf')
 
-    await keelson(`app wait ${DATABASE} --timeout 4m`)
+    await keelson(tutorialCommand('app wait'))
     await psql('create table orders as select generate_series(1, 100)')
     await expectOrders()
     await expectGuestWriting()
@@ -173,7 +171,7 @@ function installation(): void {
 function oneServer(): void {
   it('enables an operator', async () => {
     expect((await attempt('platform enable mongo-operator')).stderr).toContain('is not a component')
-    await withFlux(site.server('a'), keelson('platform enable mongodb-operator'))
+    await keelson('platform enable mongodb-operator')
     expect(await kubectl('-n cozy-mongodb-operator get configmaps')).toContain('installed')
   })
 
@@ -229,62 +227,7 @@ function twoServers(): void {
     expect(await kubectl('get node b')).toMatch(/b +Ready +<none>/)
   })
 
-  it("admits only the tenant's own router to its database, through either node", async () => {
-    await keelson('tenant create bank')
-    await keelson(
-      'network create nat --physical nat --bridge br-nat --subnet 198.19.255.0/24 --share',
-    )
-    const routers: Record<string, string> = {}
-    for (const tenant of ['shop', 'bank']) {
-      await keelson(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
-      const created = await keelson(
-        `router create exit --network lan --external-network nat --tenant ${tenant} -o json`,
-      )
-      routers[tenant] = JSON.parse(created).router.status.exitAddress
-    }
-
-    const target = (await credentials()).endpoints.find((one: string) =>
-      one.startsWith('192.0.2.2'),
-    )
-    const service = await kubectl(
-      '-n tenant-shop get service postgres-db-vms -o jsonpath={.spec.clusterIP}',
-    )
-    const pod = await kubectl('-n tenant-shop get pod postgres-db-1 -o jsonpath={.status.podIP}')
-
-    for (const gateway of ['a', 'b']) {
-      await expect.poll(() => reachesFromVm(gateway, routers.shop!, target), SLOWLY).toBe(true)
-      for (const closed of [target, `${service}:5432`, `${pod}:5432`])
-        expect(await reachesFromVm(gateway, routers.bank!, closed), closed).toBe(false)
-    }
-  })
-
-  it('answers the workstation only at the address of `external`', async () => {
-    const connects = async (address: string) =>
-      (await site.exec(['timeout', '3', 'bash', '-c', `</dev/tcp/${address}/5432`])).code === 0
-
-    await keelson(`app update ${DATABASE} --set external=true`)
-    await expect.poll(() => connects('192.0.2.201'), SLOWLY).toBe(true)
-    expect(await connects('192.0.2.200')).toBe(false)
-  })
-
-  it('isolates tenants from each other and from the nodes', async () => {
-    await keelson('tenant create shop-dev')
-    const shop = await startPod('shop', 'web', 'a')
-    const shared = await startPod('shop', 'shared', 'a', { 'cozystack.io/service': 'etcd' })
-    const child = await startPod('shop-dev', 'web', 'b')
-    const bank = await startPod('bank', 'web', 'a')
-    const farBank = await startPod('bank', 'far', 'b')
-    const database = 'postgres-db-rw.tenant-shop.svc.cluster.local 5432'
-    const nodes = [22, 179, 2379, 2480, 7443, 10_250].map((port) => `192.0.2.11 ${port}`)
-    nodes.push('192.0.2.12 22', '10.244.0.1 22', '192.0.2.200 5432')
-
-    await expectReach('bank', [bank, farBank], [shop, shared, child, database, ...nodes])
-    await expectReach('shop', [shop, child, database, '192.0.2.13 22'], [bank, farBank, ...nodes])
-    await expectReach('shop-dev', [shared], [shop, bank, farBank, database, ...nodes])
-
-    await site.server('a').ok('nft delete table inet keelson-kubernetes')
-    await expect.poll(() => reachable('bank', nodes), SLOWLY).toEqual([])
-  })
+  describe('the network', networkTests)
 
   it("resizes the placeholder for the VMs' memory in place", async () => {
     const field = (path: string) =>
@@ -315,6 +258,8 @@ function threeServers(): void {
 
   it('grows the control plane with the coordinators', async () => {
     for (const name of ['b', 'c']) await keelson(`cluster coordinator add ${site.server(name).url}`)
+    // The first server's layer must find a leader that was added after it.
+    await site.server('a').ok('systemctl restart keelson-coordinator')
     await addNode('c')
 
     expect((await kubectl('get nodes')).match(/ Ready +control-plane/g)).toHaveLength(3)
@@ -375,6 +320,7 @@ function threeServers(): void {
   })
 
   it('forgets the lost server, and takes out another', async () => {
+    await keelson('vm delete counter --force')
     await keelson('node delete a --lost --accept-data-loss')
     await keelson(`platform install --skip-bundle ${YES}`)
     expect(await storeMembers()).toEqual(['b', 'c'])

@@ -118,10 +118,16 @@
 
 - integration: Kubernetes installation
   suites: [platform]
-  real: kubeadm, containerd, etcd, kube-router, Helm, MetalLB and CloudNativePG in containers
-  simulated: Flux, the VMs' routers
+  real: kubeadm, containerd, etcd, kube-router, Flux, MetalLB and CloudNativePG in containers
+  simulated: the VMs' routers
   versions: [systemd-container]
-  leavesOut: Everything so far, because it has never run in this form. By design, upstream downloads and images, DRBD, cgroup v2, AppArmor, reboots, power cuts, Cilium, an upgrade between two versions
+  leavesOut: Upstream downloads and images, DRBD, cgroup v2, AppArmor, reboots, power cuts, Cilium, an upgrade between two versions
+
+- integration: Failover of pods and VMs
+  suites: [platform-power-cut]
+  real: DRBD 9, kubelet, PostgreSQL, libvirt
+  versions: [lab/linux, drbd9]
+  leavesOut: Control planes on the nodes, CloudNativePG, the pod network, default timeouts
 
 - integration: Watchdog service
   suites: [watchdog]
