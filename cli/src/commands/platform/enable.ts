@@ -9,7 +9,6 @@ export const enable: Verb = defineVerb({
   name: 'enable',
   summary: "install an app's operator",
   description:
-    'Experimental: it has not run against real parts. ' +
     'Adds components of the bundle "platform" with their dependencies, and waits for them. ' +
     '"bundle show platform" lists them.',
   args: { components: restArguments('names of the components') },

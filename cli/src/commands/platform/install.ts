@@ -14,7 +14,7 @@ export const install: Verb = defineVerb({
   name: 'install',
   summary: 'install Kubernetes and the Kubernetes layer on all nodes over SSH',
   description:
-    'Experimental: it has not run against real parts in this form. ' +
+    'Experimental: it has run only in containers. ' +
     'Checks all nodes, shows a plan and asks before it changes anything. Sets up ' +
     'containerd, a second etcd, kubeadm, the pod network, the CSI driver, Flux and the PostgreSQL ' +
     'operator. Repeat the command to resume it, to change --domain or --addresses, or to replace ' +

@@ -9,7 +9,7 @@ export const upgrade: Verb = defineVerb({
   name: 'upgrade',
   summary: "upgrade Kubernetes and the operators to this CLI's versions",
   description:
-    'Experimental: it has not run against real parts in this form. ' +
+    'Experimental: it has not yet run between two Kubernetes versions. ' +
     'Run "cluster upgrade" first. Backs up Kubernetes, then upgrades the control ' +
     'plane, the kubelets and the bundle, one node at a time. VMs keep running. Repeat the ' +
     'command to resume it.',
