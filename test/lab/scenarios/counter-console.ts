@@ -1,6 +1,7 @@
 /** Reads the serial console of the guest in counter.s from outside its node. */
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
+import { expect } from 'vitest'
 import type { LabHost } from '../index.ts'
 
 /**
@@ -24,5 +25,6 @@ export async function followCounter(host: LabHost, port: number): Promise<() => 
   // A power cut can reset the connection.
   lines.on('error', () => socket.destroy())
 
+  await expect.poll(() => count).toBeGreaterThan(0)
   return () => closed.then(() => count)
 }

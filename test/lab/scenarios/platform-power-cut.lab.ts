@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type ControlPlane, startControlPlane } from '../../kubernetes/control-plane.ts'
-import { askerOf, untilPhase } from '../../machines/life.ts'
+import { askerOf } from '../../machines/life.ts'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { type Lab, type LabHost, startLab } from '../index.ts'
 import { FOR_PODS, POD_VOLUMES, startKubelet } from '../kubelet.ts'
@@ -29,6 +29,7 @@ let confirmedRows: Promise<string[]>
 let acknowledgedCount: number
 
 const ask = askerOf((...args) => cluster.run(...args, '--timeout', '5m'))
+const survivors = () => lab.hosts.filter((one) => one !== lost)
 const get = async (path: string) => (await kubernetes.ask('GET', `${NAMESPACE}/${path}`)).body
 
 beforeAll(async () => {
@@ -63,6 +64,17 @@ async function untilDatabaseServes(hosts: readonly LabHost[]): Promise<LabHost> 
   return host
 }
 
+/** The same for the VM. */
+async function untilVmRuns(hosts: readonly LabHost[]): Promise<LabHost> {
+  const runningOn = async () => {
+    const { node, phase } = (await ask('vm show web')).virtualMachine.status
+    return phase === 'VIRTUAL_MACHINE_PHASE_RUNNING' ? node : undefined
+  }
+  await expect.poll(runningOn, SLOWLY).toBeOneOf(hosts.map(({ name }) => name))
+
+  return lab.host(await runningOn())
+}
+
 it('runs PostgreSQL on a DRBD volume beside a VM', async () => {
   await kubernetes.apply(DATABASE)
   lost = await untilDatabaseServes(lab.hosts)
@@ -70,10 +82,11 @@ it('runs PostgreSQL on a DRBD volume beside a VM', async () => {
   databaseVolume = (await get('persistentvolumeclaims/data-db-0')).spec.volumeName
 
   // A VM that is pinned with --node would not fail over.
+  for (const { name } of survivors()) await ask(`node cordon ${name}`)
   await ask('vm create web --cpu 1 --memory 16MiB --volume root')
-  const { node } = await untilPhase(ask, 'web', 'RUNNING')
-  if (node !== lost.name) await ask(`vm move web --to ${lost.name}`)
-  await untilCounting(lost)
+  for (const { name } of survivors()) await ask(`node uncordon ${name}`)
+
+  await untilCounting(await untilVmRuns([lost]))
 })
 
 it('cuts the power of their server while both write', async () => {
@@ -88,15 +101,13 @@ it('cuts the power of their server while both write', async () => {
 })
 
 it('restarts the VM on another server with every acknowledged write', async () => {
-  const { node } = await untilPhase(ask, 'web', 'RUNNING', (status) => status.node !== lost.name)
-
-  const { bootCount, surprises } = await untilCounting(lab.host(node))
+  const { bootCount, surprises } = await untilCounting(await untilVmRuns(survivors()))
   expect(surprises).toBe(0)
   expect(bootCount).toBeGreaterThanOrEqual(acknowledgedCount)
 })
 
 it('restarts the database on another server with every committed row', async () => {
-  const host = await untilDatabaseServes(lab.hosts.filter((one) => one !== lost))
+  const host = await untilDatabaseServes(survivors())
 
   const [confirmed, kept] = [await confirmedRows, new Set(await readRows(host))]
   expect(confirmed.length).toBeGreaterThan(50)
