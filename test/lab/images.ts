@@ -8,8 +8,8 @@ const IMAGE = fileURLToPath(new URL('image/', import.meta.url))
 
 /**
  * What is installed: the lab's own small system with the agent, the same with all that runs pods,
- * with libvirt, with both, with OVN, with fio and mdadm or with encryption tools, or Debian before it
- * has an agent.
+ * with libvirt, with both, with OVN, with fio and mdadm or with encryption tools, or Debian before
+ * it has an agent.
  */
 export type ImageKind =
   | 'agent'

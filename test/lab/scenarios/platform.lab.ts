@@ -1,6 +1,6 @@
 /**
- * The life of `platform install` with real kubeadm, containerd, etcd, kube-router, Flux, MetalLB and
- * CloudNativePG: on one server, then on three. Each test continues where the previous one ended.
+ * The life of `platform install` with real kubeadm, containerd, etcd, kube-router, Flux, MetalLB
+ * and CloudNativePG: on one server, then on three. Each test continues where the last one ended.
  */
 import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'

@@ -57,8 +57,8 @@ table inet keelson-kubernetes {
 const ALLOWED_MARK = '0x20000'
 
 /**
- * Rules that keep pods isolated while all others are missing. `nft flush ruleset` skips a table with
- * the flag `owner`, which lasts as long as the process that has loaded it.
+ * Rules that keep pods isolated while all others are missing. `nft flush ruleset` skips a table
+ * with the flag `owner`, which lasts as long as the process that has loaded it.
  */
 export function renderFirewallGuard({ podNetwork, podSubnet }: PlatformPlan): string {
   const pods = POD_INTERFACES[podNetwork]
