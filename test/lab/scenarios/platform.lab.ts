@@ -260,6 +260,7 @@ function threeServers(): void {
     for (const name of ['b', 'c']) await keelson(`cluster coordinator add ${site.server(name).url}`)
     // The first server's layer must find a leader that was added after it.
     await site.server('a').ok('systemctl restart keelson-coordinator')
+    await expect.poll(() => site.server('a').ok('ss -Hltn sport 7443'), SLOWLY).toContain('LISTEN')
     await addNode('c')
 
     expect((await kubectl('get nodes')).match(/ Ready +control-plane/g)).toHaveLength(3)
