@@ -425,8 +425,8 @@ components:
     apis: [kafka.strimzi.io]
     address: oci://quay.io/strimzi-helm
     chart: strimzi-kafka-operator
-    # The last one with ZooKeeper, which Kafka's manifests name.
-    version: 0.45.1-rc1
+    # The last release that also runs the ZooKeeper of apps from before Keelson 0.5.0.
+    version: 0.45.2
     namespace: cozy-kafka-operator
     dependsOn: [victoria-metrics-operator]
     values:
@@ -466,6 +466,16 @@ components:
     chart: packages/system/redis-operator
     namespace: cozy-redis-operator
     dependsOn: [cilium, kubeovn]
+    # The maintained fork of the chart's operator. Its CRD adds only fields that apps do not use.
+    values:
+      redis-operator:
+        image: { repository: ghcr.io/freshworks-oss/redis-operator, tag: v3.3.5 }
+    patches:
+      - target: { kind: Deployment }
+        patch: |
+          - op: add
+            path: /spec/template/spec/containers/0/env
+            value: [{ name: OPERATOR_GROUP_ID, value: cozystack }]
   mongodb-operator:
     apis: [psmdb.percona.com]
     address: https://percona.github.io/percona-helm-charts

@@ -1,4 +1,4 @@
-# The tenant's ingress-nginx, which publishes pages of the tenant and of those below.
+# The ingress controller of a tenant and its descendants: Traefik, or ingress-nginx in older apps.
 kind: Ingress
 plural: ingresses
 prefix: ""
@@ -6,6 +6,12 @@ description: An ingress controller for the tenant's apps.
 testStatus: Tested
 
 spec:
+  controller:
+    type: string
+    enum: [traefik, nginx]
+    description: >-
+      Traefik or the retired ingress-nginx. If omitted, a new app gets Traefik and an existing app
+      keeps its controller.
   replicas: { type: integer, minimum: 1, maximum: 32, default: 2, description: Number of replicas. }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.micro }
@@ -38,6 +44,13 @@ rules:
     message: Cloudflare does not speak the PROXY protocol
 
 values:
+  ranNginx: >-
+    ${live.?running.?spec.?template.?spec.?containers.orValue([])
+    .exists(one, "/nginx-ingress-controller" in one.?args.orValue([]))}
+  usesNginx: '${has(spec.controller) ? spec.controller == "nginx" : ranNginx}'
+  hasNginxPods: >-
+    ${live.?pods.?items.orValue([])
+    .exists(pod, "/nginx-ingress-controller" in pod.spec.containers[0].?args.orValue([]))}
   isEnabled: ${platform.?tenant.?ingress.orValue("") == tenant}
   trustsCloudflare: ${spec.cloudflareProxy || spec.clouflareProxy}
   # Who may name any address can take the traffic that is meant for it.
@@ -50,38 +63,87 @@ values:
     - [162.158.0.0/15, 104.16.0.0/13, 104.24.0.0/14, 172.64.0.0/13, 131.0.72.0/22]
     - ["2400:cb00::/32", "2606:4700::/32", "2803:f800::/32", "2405:b500::/32"]
     - ["2405:8100::/32", "2a06:98c0::/29", "2c0f:f248::/32"]
+  traefik:
+    global: { checkNewVersion: false, sendAnonymousUsage: false }
+    accessLog: { format: common }
+    ping: { entryPoint: metrics }
+    metrics: { prometheus: { entryPoint: metrics } }
+    entryPoints:
+      metrics: { address: ":10254" }
+      $for scheme in ["http", "https"]:
+        ${scheme}:
+          address: ':${scheme == "http" ? 80 : 443}'
+          transport:
+            # The default of one minute would end large uploads to S3.
+            respondingTimeouts: { readTimeout: 1h }
+            lifeCycle: { requestAcceptGraceTimeout: 10s, graceTimeOut: 240s }
+          $if spec.whitelist.size() > 0: { http: { middlewares: [whitelist@file] } }
+          $if spec.proxyProtocol: { proxyProtocol: { insecure: true } }
+          $if trustsCloudflare:
+            forwardedHeaders:
+              trustedIPs: ${cloudflare.map(part, part.join(",")).join(",").split(",")}
+    providers:
+      $if spec.whitelist.size() > 0: { file: { filename: /etc/traefik/dynamic.yaml } }
+      # It reads ingress-nginx's class and annotations, so the apps' Ingresses suit both.
+      kubernetesIngressNGINX:
+        ingressClass: ${tenant}
+        controllerClass: k8s.io/ingress-nginx-${tenant}
+        publishService: ${tenant}/${name}-controller
+        httpEntryPoint: http
+        httpsEntryPoint: https
+        $if tenant != "tenant-root":
+          watchNamespaceSelector: tenant.cozystack.io/${tenant}
+  traefikWhitelist:
+    http:
+      middlewares:
+        whitelist:
+          ipAllowList:
+            sourceRange: ${spec.whitelist}
+            # Cloudflare appends the client's address to X-Forwarded-For.
+            $if trustsCloudflare: { ipStrategy: { depth: 1 } }
+
+reads:
+  running: { apiVersion: apps/v1, kind: Deployment, metadata: { name: "${name}-controller" } }
+  pods: { apiVersion: v1, kind: Pod, metadata: { labels: "${labels}" } }
+  $if tenant != "tenant-root":
+    served:
+      apiVersion: v1
+      kind: Namespace
+      metadata: { labels: { "tenant.cozystack.io/${tenant}": "" } }
 
 objects:
-  config:
-    apiVersion: v1
-    kind: ConfigMap
-    metadata: { name: "${name}-controller" }
-    data:
-      keep-alive-requests: "1000000"
-      upstream-keepalive-requests: "100000"
-      $if spec.whitelist.size() > 0:
-        whitelist-source-range: ${spec.whitelist.join(",")}
-      # HTTPS reaches nginx from the controller's TLS passthrough proxy on 127.0.0.1, which sends
-      # the peer's address in a PROXY header.
-      $if !trustsCloudflare && !spec.proxyProtocol:
-        http-snippet: |
-          set_real_ip_from 127.0.0.1;
-          real_ip_header proxy_protocol;
-      $if trustsCloudflare:
-        http-snippet: |
-          geo $proxy_protocol_addr $is_cloudflare {
-          ${lines(cloudflare.map(part, part.join(" 1; ") + " 1;"))}
-          }
-          map $is_cloudflare $tls_client { 1 $http_cf_connecting_ip; default $proxy_protocol_addr; }
-        location-snippet: |
-          more_set_input_headers "X-TLS-Client: $tls_client";
-          set_real_ip_from 127.0.0.1;
-          real_ip_header X-TLS-Client;
-        use-forwarded-headers: "true"
-        forwarded-for-header: CF-Connecting-IP
-        proxy-real-ip-cidr: ${cloudflare.map(part, part.join(",")).join(",")}
-      $if spec.proxyProtocol:
-        use-proxy-protocol: "true"
+  # nginx needs its whitelist until Traefik has replaced its last pod.
+  $if usesNginx || hasNginxPods:
+    config:
+      apiVersion: v1
+      kind: ConfigMap
+      metadata: { name: "${name}-controller" }
+      data:
+        keep-alive-requests: "1000000"
+        upstream-keepalive-requests: "100000"
+        $if spec.whitelist.size() > 0:
+          whitelist-source-range: ${spec.whitelist.join(",")}
+        # HTTPS reaches nginx from the controller's TLS passthrough proxy on 127.0.0.1, which sends
+        # the peer's address in a PROXY header.
+        $if !trustsCloudflare && !spec.proxyProtocol:
+          http-snippet: |
+            set_real_ip_from 127.0.0.1;
+            real_ip_header proxy_protocol;
+        $if trustsCloudflare:
+          http-snippet: |
+            geo $proxy_protocol_addr $is_cloudflare {
+            ${lines(cloudflare.map(part, part.join(" 1; ") + " 1;"))}
+            }
+            map $is_cloudflare $tls_client { 1 $http_cf_connecting_ip; default $proxy_protocol_addr; }
+          location-snippet: |
+            more_set_input_headers "X-TLS-Client: $tls_client";
+            set_real_ip_from 127.0.0.1;
+            real_ip_header X-TLS-Client;
+          use-forwarded-headers: "true"
+          forwarded-for-header: CF-Connecting-IP
+          proxy-real-ip-cidr: ${cloudflare.map(part, part.join(",")).join(",")}
+        $if spec.proxyProtocol:
+          use-proxy-protocol: "true"
 
   account:
     apiVersion: v1
@@ -149,7 +211,25 @@ objects:
               ${key}: ${value}
             cozystack.io/service: ingress
             policy.cozystack.io/allow-to-apiserver: "true"
+          # As part of the pod, the configuration is in effect once the rollout has finished.
+          $if !usesNginx:
+            annotations:
+              config/static: ${json(traefik)}
+              config/dynamic: ${json(traefikWhitelist)}
+              # Traefik evaluates its namespace selector only when it starts.
+              checksum/namespaces: >-
+                ${sha256(live.?served.?items.orValue([]).map(one, one.metadata.name).join(" "))}
         spec:
+          $if !usesNginx:
+            securityContext:
+              sysctls: [{ name: net.ipv4.ip_unprivileged_port_start, value: "0" }]
+            volumes:
+              - name: config
+                downwardAPI:
+                  items:
+                    - $for file in ["static", "dynamic"]:
+                        path: ${file}.yaml
+                        fieldRef: { fieldPath: "metadata.annotations['config/${file}']" }
           serviceAccountName: ${name}-controller
           # Open connections may end by themselves.
           terminationGracePeriodSeconds: 300
@@ -160,31 +240,39 @@ objects:
               labelSelector: { matchLabels: "${labels}" }
           containers:
             - name: controller
-              image: registry.k8s.io/ingress-nginx/controller:v1.15.1
-              args:
-                - /nginx-ingress-controller
-                - --publish-service=$(POD_NAMESPACE)/${name}-controller
-                - --election-id=${name}-leader
-                - --ingress-class=${tenant}
-                - --controller-class=k8s.io/ingress-nginx-${tenant}
-                - --configmap=$(POD_NAMESPACE)/${name}-controller
-                - --enable-metrics=true
-                # API servers of tenants' clusters have certificates of their own.
-                - --enable-ssl-passthrough
-                # The platform's own pages belong to no tenant, and are published at the top.
-                - $if tenant != "tenant-root":
-                    - --watch-namespace-selector=tenant.cozystack.io/${tenant}
-              env:
-                - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-                - name: POD_NAMESPACE
-                  valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-              lifecycle: { preStop: { exec: { command: [/wait-shutdown] } } }
+              $if usesNginx:
+                image: registry.k8s.io/ingress-nginx/controller:v1.15.1
+                args:
+                  - /nginx-ingress-controller
+                  - --publish-service=$(POD_NAMESPACE)/${name}-controller
+                  - --election-id=${name}-leader
+                  - --ingress-class=${tenant}
+                  - --controller-class=k8s.io/ingress-nginx-${tenant}
+                  - --configmap=$(POD_NAMESPACE)/${name}-controller
+                  - --enable-metrics=true
+                  # API servers of tenants' clusters have certificates of their own.
+                  - --enable-ssl-passthrough
+                  # The platform's own pages belong to no tenant, and are published at the top.
+                  - $if tenant != "tenant-root":
+                      - --watch-namespace-selector=tenant.cozystack.io/${tenant}
+                env:
+                  - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+                  - name: POD_NAMESPACE
+                    valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+                lifecycle: { preStop: { exec: { command: [/wait-shutdown] } } }
+                readinessProbe: { httpGet: { path: /healthz, port: metrics } }
+                livenessProbe: { httpGet: { path: /healthz, port: metrics }, failureThreshold: 5 }
+              $if !usesNginx:
+                image: docker.io/library/traefik:v3.7.9
+                command: [traefik, --configFile=/etc/traefik/static.yaml]
+                volumeMounts: [{ name: config, mountPath: /etc/traefik }]
+                # The ping answers before the routes are loaded.
+                readinessProbe: { httpGet: { path: /ping, port: metrics }, initialDelaySeconds: 5 }
+                livenessProbe: { tcpSocket: { port: metrics }, failureThreshold: 5 }
               ports:
                 - { name: http, containerPort: 80 }
                 - { name: https, containerPort: 443 }
                 - { name: metrics, containerPort: 10254 }
-              readinessProbe: { httpGet: { path: /healthz, port: metrics } }
-              livenessProbe: { httpGet: { path: /healthz, port: metrics }, failureThreshold: 5 }
               resources: ${sizing(spec.resources, spec.resourcesPreset)}
               securityContext:
                 runAsNonRoot: true
@@ -227,6 +315,8 @@ progress: >-
   ${live.?controller.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
 
 warnings:
+  - $if usesNginx:
+      - "ingress-nginx is retired, and gets no security fixes: set controller to traefik"
   - $if !isEnabled:
       - "the controller cannot start until the Tenant has ingress: true"
   - $for address in spec.externalIPs.filter(one, !(one in addresses)):
@@ -236,21 +326,35 @@ warnings:
 
 monitoring:
   job: ${tenant}/${name}
-  alerts:
-    ReloadFails:
-      expr: nginx_ingress_controller_config_last_reload_successful{$app} == 0
-      summary: nginx cannot load its new configuration
-    CertificateExpires:
-      expr: nginx_ingress_controller_ssl_expire_time_seconds{$app} - time() < 7 * 86400
-      summary: a certificate expires within 7 days
-  panels:
-    Requests:
-      expr: sum by (status) (rate(nginx_ingress_controller_requests{$app}[5m]))
-      unit: reqps
-    Connections:
-      expr: sum by (state) (nginx_ingress_controller_nginx_process_connections{$app})
+  $if usesNginx:
+    alerts:
+      ReloadFails:
+        expr: nginx_ingress_controller_config_last_reload_successful{$app} == 0
+        summary: nginx cannot load its new configuration
+      CertificateExpires:
+        expr: nginx_ingress_controller_ssl_expire_time_seconds{$app} - time() < 7 * 86400
+        summary: a certificate expires within 7 days
+    panels:
+      Requests:
+        expr: sum by (status) (rate(nginx_ingress_controller_requests{$app}[5m]))
+        unit: reqps
+      Connections:
+        expr: sum by (state) (nginx_ingress_controller_nginx_process_connections{$app})
+  $if !usesNginx:
+    alerts:
+      CertificateExpires:
+        # The series of a replaced certificate stays until the pod restarts.
+        expr: max by (cn, sans) (traefik_tls_certs_not_after{$app}) - time() < 7 * 86400
+        summary: a certificate expires within 7 days
+    panels:
+      Requests:
+        expr: sum by (code) (rate(traefik_entrypoint_requests_total{$app}[5m]))
+        unit: reqps
+      Connections:
+        expr: sum by (entrypoint) (traefik_open_connections{$app})
 
 show:
+  version: '${usesNginx ? "ingress-nginx 1.15.1" : "Traefik 3.7.9"}'
   services: ["${name}-controller"]
 
 example:

@@ -1,4 +1,4 @@
-# Kafka, run by Strimzi: with controllers of its own, or with ZooKeeper by versions that have no others.
+# Kafka with KRaft, run by Strimzi. Apps from before Keelson 0.5.0 keep their ZooKeeper.
 kind: Kafka
 plural: kafkas
 prefix: kafka-
@@ -34,7 +34,7 @@ spec:
       resources: { is: resources }
       resourcesPreset: { is: preset, default: c1.small }
   zookeeper:
-    description: Settings of the nodes that store Kafka's cluster metadata.
+    description: Settings of the KRaft controllers, or of ZooKeeper in an app that still has it.
     properties:
       replicas:
         {
@@ -42,7 +42,7 @@ spec:
           minimum: 1,
           maximum: 7,
           default: 3,
-          description: Number of replicas; a majority must be running.,
+          description: Number of replicas; a majority must be running. Cannot change with KRaft.,
         }
       size: { is: size, default: 5Gi, description: Volume size per replica. }
       storageClass: { is: storageClass }
@@ -92,43 +92,61 @@ rules:
 values:
   copies: ${min(spec.kafka.replicas, 3)}
   inSync: ${min(spec.kafka.replicas, 2)}
-  # Brokers that come from ZooKeeper would take all topics for strays and delete them: a cluster
-  # stays what it was when it was made.
-  isNew: >-
-    ${live.?definition.?spec.?versions.orValue([]).exists(one, one.name == "v1") &&
-    (!("running" in live) || live.running.?metadata.?annotations[?"apps.keelson.io/controllers"]
-    .orValue("") == "own")}
-  group: 'kafka.strimzi.io/${isNew ? "v1" : "v1beta2"}'
-  coreGroup: 'core.strimzi.io/${isNew ? "v1" : "v1beta2"}'
-  state: "${isNew ? live.?running.?status.orValue({}) : live.?cluster.?status.orValue({})}"
-  # An upgrade must not lock out the clients of a listener that an earlier release left open.
   before: ${live.?running.or(live.?runningBeta).orValue({})}
+  # Brokers that lose their ZooKeeper delete all topics as strays, so a cluster never changes its
+  # mode. ZooKeeper's claim counts too, because it can outlive Strimzi's Kafka object.
+  hasZooKeeperData: >-
+    ${"zooKeeperClaim" in live && !has(live.zooKeeperClaim.metadata.deletionTimestamp)}
+  usesKRaft: >-
+    ${before.size() == 0 ? !hasZooKeeperData
+    : before.?metadata.?annotations[?"apps.keelson.io/controllers"].orValue("") == "own"}
+  api: >-
+    ${usesKRaft && live.?definition.?spec.?versions.orValue([]).exists(one, one.name == "v1")
+    ? "v1" : "v1beta2"}
+  group: kafka.strimzi.io/${api}
+  state: ${live.?cluster.?status.orValue({})}
+  # An upgrade must not lock out the clients of a listener that an earlier release left open.
   wasOpen: >-
     ${!("apps.keelson.io/auth" in before.?metadata.?annotations.orValue({})) &&
     before.?spec.?kafka.?listeners.orValue([])
     .exists(one, one.name == "external" && !has(one.authentication))}
   isOpen: ${spec.external && spec.?allowAnonymous.orValue(wasOpen)}
+  # A pod is named after the cluster and its pool, in at most 63 characters.
+  poolPrefix: '${name.size() <= 24 ? name : "p" + sha256(name).substring(0, 6)}'
+  # KRaft's voters are fixed. With more or fewer, a majority could lack the cluster's metadata.
+  metadataNodes: >-
+    ${live.?controllers.or(live.?controllersBeta).?spec.?replicas.orValue(spec.zookeeper.replicas)}
   pools:
-    $if isNew:
-      brokers: { role: broker, own: "${spec.kafka}" }
-      controllers: { role: controller, own: "${spec.zookeeper}" }
+    $if usesKRaft:
+      brokers: { role: broker, own: "${spec.kafka}", replicas: "${spec.kafka.replicas}" }
+      controllers: { role: controller, own: "${spec.zookeeper}", replicas: "${metadataNodes}" }
   # The Kafka stays Ready for minutes after its servers have failed, so their pods count too.
   podSets:
-    brokers: '${name}-${isNew ? name + "-brokers" : "kafka"}'
-    metadata: '${name}-${isNew ? name + "-controllers" : "zookeeper"}'
-  readyBrokers: ${live[?podSets.brokers].?status.?readyPods.orValue(0)}
-  readyMetadata: ${live[?podSets.metadata].?status.?readyPods.orValue(0)}
+    brokers: '${name}-${usesKRaft ? poolPrefix + "-brokers" : "kafka"}'
+    metadata: '${name}-${usesKRaft ? poolPrefix + "-controllers" : "zookeeper"}'
+  readyBrokers: ${live[?(api + "/" + podSets.brokers)].?status.?readyPods.orValue(0)}
+  readyMetadata: ${live[?(api + "/" + podSets.metadata)].?status.?readyPods.orValue(0)}
   problems: ${state.?conditions.orValue([]).filter(c, c.type == "NotReady" && has(c.message))}
 
 reads:
   $for role, podSet in podSets:
-    ${podSet}: { apiVersion: "${coreGroup}", kind: StrimziPodSet, metadata: { name: "${podSet}" } }
+    ${api}/${podSet}:
+      apiVersion: core.strimzi.io/${api}
+      kind: StrimziPodSet
+      metadata: { name: "${podSet}" }
   definition:
     apiVersion: apiextensions.k8s.io/v1
     kind: CustomResourceDefinition
     metadata: { name: kafkas.kafka.strimzi.io }
   running: { apiVersion: kafka.strimzi.io/v1, kind: Kafka, metadata: { name: "${name}" } }
   runningBeta: { apiVersion: kafka.strimzi.io/v1beta2, kind: Kafka, metadata: { name: "${name}" } }
+  controllers: &controllers
+    apiVersion: kafka.strimzi.io/v1
+    kind: KafkaNodePool
+    metadata: { name: "${poolPrefix}-controllers" }
+  controllersBeta: { <<: *controllers, apiVersion: kafka.strimzi.io/v1beta2 }
+  zooKeeperClaim:
+    { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "data-${name}-zookeeper-0" } }
 
 objects:
   metrics:
@@ -153,10 +171,10 @@ objects:
     pool-${pool}:
       apiVersion: ${group}
       kind: KafkaNodePool
-      metadata: { name: "${name}-${pool}", labels: { strimzi.io/cluster: "${name}" } }
+      metadata: { name: "${poolPrefix}-${pool}", labels: { strimzi.io/cluster: "${name}" } }
       spec:
         roles: ["${its.role}"]
-        replicas: ${its.own.replicas}
+        replicas: ${its.replicas}
         resources: ${sizing(its.own.resources, its.own.resourcesPreset)}
         storage:
           type: jbod
@@ -176,7 +194,7 @@ objects:
                   - weight: 100
                     podAffinityTerm:
                       topologyKey: kubernetes.io/hostname
-                      labelSelector: { matchLabels: { strimzi.io/pool-name: "${name}-${pool}" } }
+                      labelSelector: { matchLabels: { strimzi.io/pool-name: "${poolPrefix}-${pool}" } }
 
   cluster:
     apiVersion: ${group}
@@ -184,11 +202,14 @@ objects:
     metadata:
       name: ${name}
       annotations:
-        $if isNew: { apps.keelson.io/controllers: own }
+        $if usesKRaft:
+          apps.keelson.io/controllers: own
+          strimzi.io/kraft: enabled
+          strimzi.io/node-pools: enabled
         $if spec.?allowAnonymous.orValue(false): { apps.keelson.io/auth: anonymous }
     spec:
       kafka:
-        $if !isNew:
+        $if !usesKRaft:
           replicas: ${spec.kafka.replicas}
           resources: ${sizing(spec.kafka.resources, spec.kafka.resourcesPreset)}
           storage:
@@ -231,7 +252,7 @@ objects:
         metricsConfig: &exporter
           type: jmxPrometheusExporter
           valueFrom: { configMapKeyRef: { name: "${name}-metrics", key: config.yml } }
-      $if !isNew:
+      $if !usesKRaft:
         zookeeper:
           replicas: ${spec.zookeeper.replicas}
           resources: ${sizing(spec.zookeeper.resources, spec.zookeeper.resourcesPreset)}
@@ -314,12 +335,16 @@ objects:
 
 ready: >-
   state.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True") &&
-  readyBrokers >= spec.kafka.replicas && readyMetadata >= spec.zookeeper.replicas
+  readyBrokers >= spec.kafka.replicas && readyMetadata >= metadataNodes
 progress: >-
   ${readyBrokers} of ${spec.kafka.replicas} brokers and ${readyMetadata} of
-  ${spec.zookeeper.replicas} metadata nodes are ready${problems.map(c, ": " + c.message).join()}
+  ${metadataNodes} metadata nodes are ready${problems.map(c, ": " + c.message).join()}
 
 warnings:
+  - $if !usesKRaft: >-
+      ZooKeeper is retired in Kafka: copy the topics to a new Kafka app, which uses KRaft
+  - $if metadataNodes != spec.zookeeper.replicas: >-
+      the number of KRaft controllers cannot change: set zookeeper.replicas back to ${metadataNodes}
   - $if isOpen: >-
       exposed without authentication: add users, then set allowAnonymous to false
   - $if spec.external && !isOpen && spec.users.size() == 0: >-

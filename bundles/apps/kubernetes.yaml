@@ -1248,6 +1248,11 @@ progress: >-
   ${pending.size() > 0 ? pending[0] : controlPlaneProgress}${vmProblems[?0].orValue("")}${
   spec.host == "" || spec.host == host ? "" : "; its host is not below the tenant's"}
 
+warnings:
+  - $if spec.addons.ingressNginx.enabled: >-
+      the add-on ingressNginx is retired, and gets no security fixes: install another ingress
+      controller in the cluster, with a LoadBalancer Service
+
 show:
   version: ${live.?controlPlane.?status.?version.orValue("")}
   secrets: ["${name}-admin-kubeconfig"]

@@ -39,7 +39,32 @@ describe('Kafka', () => {
   ])('decides on authentication for %s', (_, spec, live, needsLogin) => {
     const rendered = render(spec, live)
     expect(text(rendered, 'cluster').includes('scram-sha-512')).toBe(needsLogin)
-    if (!needsLogin) expect(rendered.warnings).toEqual([OPEN])
+    if (!needsLogin) expect(rendered.warnings).toContainEqual(OPEN)
+  })
+
+  const claim = (metadata: Fields): Fields => ({ zooKeeperClaim: { metadata } })
+
+  it.each([
+    ['a new app', {}, false],
+    ['an app with KRaft', { ...after(render({})), ...claim({}) }, false],
+    ['an app of an earlier release', open, true],
+    ['that app after a change', after(render(ANN, open)), true],
+    ['an app that has only its volumes left', claim({}), true],
+    ['a new app with the name of a deleted one', claim({ deletionTimestamp: 'now' }), false],
+  ])('decides on ZooKeeper for %s', (_, live, usesZooKeeper) => {
+    const rendered = render({}, live)
+
+    expect(text(rendered, 'cluster').includes('"zookeeper"')).toBe(usesZooKeeper)
+    expect(rendered.objects.has('pool-controllers')).toBe(!usesZooKeeper)
+    expect(rendered.warnings.join().includes('a new Kafka app')).toBe(usesZooKeeper)
+  })
+
+  it('keeps the number of KRaft controllers', () => {
+    const controllersBeta = applied(render({}))['pool-controllers']
+    const { objects, warnings } = render({ zookeeper: { replicas: 5 } }, { controllersBeta })
+
+    expect(objects.get('pool-controllers')).toEqual(controllersBeta)
+    expect(warnings).toEqual([expect.stringContaining('set zookeeper.replicas back to 3')])
   })
 
   it.each([
@@ -49,8 +74,9 @@ describe('Kafka', () => {
   ])('counts %d brokers and %d ZooKeepers while Strimzi says Ready', (brokers, nodes, isReady) => {
     const live = {
       cluster: { status: { conditions: [{ type: 'Ready', status: 'True' }] } },
-      'kafka-a-kafka': { status: { readyPods: brokers } },
-      'kafka-a-zookeeper': { status: { readyPods: nodes } },
+      ...open,
+      'v1beta2/kafka-a-kafka': { status: { readyPods: brokers } },
+      'v1beta2/kafka-a-zookeeper': { status: { readyPods: nodes } },
     }
     const progress = `${brokers} of 3 brokers and ${nodes} of 3 metadata nodes are ready`
     expect(render({}, live)).toMatchObject({ isReady, progress })

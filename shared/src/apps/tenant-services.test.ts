@@ -113,7 +113,30 @@ describe('Ingress', () => {
     [{ cloudflareProxy: true }, true],
     [{ proxyProtocol: true }, false],
   ])("with %j recovers HTTPS clients' addresses with a snippet: %s", (spec, expected) => {
-    expect(text(render({ spec }), 'config').includes('set_real_ip_from 127.0.0.1')).toBe(expected)
+    const rendered = render({ spec: { ...spec, controller: 'nginx' } })
+    expect(text(rendered, 'config').includes('set_real_ip_from 127.0.0.1')).toBe(expected)
+  })
+
+  const runs = (controller: string) => render({ spec: { controller } }).objects.get('controller')!
+
+  it.each([
+    ['a new app', 'traefik', {}, {}],
+    ['an app with Traefik', 'traefik', {}, { running: runs('traefik') }],
+    ['an app with nginx', 'nginx', {}, { running: runs('nginx') }],
+    ['an app that switches', 'traefik', { controller: 'traefik' }, { running: runs('nginx') }],
+  ])('gives %s the controller %s', (_, controller, spec, live) => {
+    const { objects, warnings } = render({ live, spec })
+
+    expect(objects.get('controller')).toEqual(runs(controller))
+    expect(warnings.join().includes('set controller to traefik')).toBe(controller === 'nginx')
+  })
+
+  it("keeps nginx's whitelist until its last pod is gone", () => {
+    const spec = { controller: 'traefik', whitelist: ['192.0.2.1'] }
+    const pods = { items: [(runs('nginx').spec as Fields).template] }
+
+    expect(text(render({ spec, live: { pods } }), 'config')).toContain('192.0.2.1')
+    expect(render({ spec }).objects.has('config')).toBe(false)
   })
 
   it('warns about an address that it may not use', () => {

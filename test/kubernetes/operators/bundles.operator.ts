@@ -143,7 +143,7 @@ function failures(): void {
   it('names a missing image, and installs the component with the corrected value', async () => {
     await apply('--no-wait', '--enable=redis-operator', await redisImage('typo'))
     await expect.poll(() => statusOf('redis-operator'), POLL).toMatch(/^failed: pod .*:typo/)
-    await apply(await redisImage('v1.3.0-rc1'))
+    await apply(await redisImage('v3.3.5'))
     expect(await statusOf('redis-operator')).toBe('ready: ')
   })
 

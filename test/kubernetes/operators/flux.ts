@@ -28,7 +28,7 @@ const IMAGES: Readonly<Record<string, string>> = {
   'cert-manager-cainjector': 'quay.io/jetstack/cert-manager-cainjector:v1.20.2',
   'cert-manager-webhook': 'quay.io/jetstack/cert-manager-webhook:v1.20.2',
   'cert-manager-startupapicheck': 'quay.io/jetstack/cert-manager-startupapicheck:v1.20.2',
-  'redis-operator': 'ghcr.io/cozystack/cozystack/redis-operator:v1.3.0-rc1',
+  'redis-operator': 'ghcr.io/freshworks-oss/redis-operator:v3.3.5',
 }
 
 /** The files that `addBundleImages` needs in KEELSON_PARTS. */

@@ -27,7 +27,7 @@ describe.skipIf(lacksCharts(SUITE))(SUITE, () => {
   afterAll(() => node?.[Symbol.asyncDispose]())
 
   describe.concurrent.each([
-    ['Ingress', ingressTests, ['ingress-nginx']],
+    ['Ingress', (get: () => Tenant) => ingressTests(get, 'nginx'), ['ingress-nginx']],
     ['Bucket', bucketTests, BUCKET_PARTS],
     ['Monitoring', monitoringTests, MONITORING_PARTS],
   ] as const)('%s', (kind, declare, parts) => {

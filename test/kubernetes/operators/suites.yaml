@@ -2,15 +2,15 @@
 # After a change, run `make test-status`.
 
 - integration: Managed apps
-  suites: [apps, clickhouse, upgrade]
+  suites: [apps, clickhouse, kafka, redis, upgrade]
   real: Operators, servers, clients
   simulated: ClickHouse Keeper
   versions: [kubernetes]
   leavesOut: Upstream images, volume growth, Qdrant, the MongoDB and OpenSearch operators
 
 - integration: Shared services
-  suites: [services]
-  real: COSI, ingress-nginx, VictoriaMetrics
+  suites: [ingress, services]
+  real: COSI, Traefik, ingress-nginx, VictoriaMetrics
   versions: [kubernetes]
   leavesOut: Grafana
 

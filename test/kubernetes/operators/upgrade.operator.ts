@@ -1,19 +1,23 @@
-/** Apps that release 0.3.0 created keep their passwords and data through a Helm upgrade. */
+/** Apps that release 0.4.0 created keep their passwords and data through a Helm upgrade. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { installTools } from '../../suites/packages.ts'
 import {
+  addImage,
   addKeelsonImages,
   installKeelson,
+  keelson,
   startNode,
   type TestNode,
   upgradeChart,
 } from '../node/index.ts'
-import { CNPG_MANIFEST, installCloudNativePg } from './apps/cloudnative-pg.ts'
+import { CNPG_PARTS, installCloudNativePg } from './apps/cloudnative-pg.ts'
+import { installKafka } from './apps/kafka.ts'
 import { mariaDbClient } from './apps/mariadb.ts'
 import { installMariaDb, lacksMariaDb } from './apps/mariadb-operator.ts'
 import { postgresClient } from './apps/postgres.ts'
 import { installRabbitMq } from './apps/rabbitmq.ts'
-import { installRedis } from './apps/redis.ts'
+import { addRedisOperatorImage, installRedis } from './apps/redis.ts'
+import { disableLeaderElection } from './apps/suite.ts'
 import {
   createTenant,
   eventually,
@@ -23,17 +27,23 @@ import {
   type Tenant,
   testApp,
 } from './apps/tenant.ts'
+import { TRAEFIK } from './services/ingress.ts'
+import { updateTenant } from './services/tenants.ts'
 import { lacksParts, suppliedPart } from './supplied-parts.ts'
 
-const TITLE = 'an upgrade from 0.3.0'
-const RELEASE = 'keelson-0.3.0'
+const TITLE = 'an upgrade from 0.4.0'
+const RELEASE = 'keelson-0.4.0'
 const PARTS = [
   RELEASE,
-  CNPG_MANIFEST,
+  ...CNPG_PARTS,
+  'kafka',
+  'strimzi',
   'redis-operator',
+  'redis-operator-spotahome',
   'rabbitmq-cluster-operator',
   'rabbitmq-topology-operator',
 ]
+const KCAT = 'registry.example/kcat:1'
 const SERVER = { replicas: 1, size: '3Gi' }
 const ACCESS = { roles: { admin: ['ann'] } }
 const CREATE = "CREATE TABLE items AS SELECT 'apple' AS name"
@@ -56,34 +66,49 @@ async function amqp(tool: string, ...args: readonly string[]): Promise<string> {
   return node.run(`amqp-${tool}`, [`--url=amqp://ann:${password}@${host}/shop`, ...args])
 }
 
+/** Runs kcat in a pod, because brokers advertise their DNS names. */
+function kcat(command: string): Promise<string> {
+  const script = `echo apple | kcat -b kafka-old-kafka-bootstrap -t orders ${command}`
+  return node.kubectl('exec', '-n', NAMESPACE, 'kcat', '--', 'sh', '-c', script)
+}
+
 const users = { ann: {} }
 const APPS = [
   {
     kind: 'Postgres',
-    spec: { users, version: 'v15', databases: { shop: ACCESS } },
+    spec: { ...SERVER, users, version: 'v15', databases: { shop: ACCESS } },
     write: () => postgres('ann', CREATE),
     read: () => postgres('ann', SELECT),
   },
   {
     kind: 'MariaDB',
-    spec: { users, databases: { my_shop: ACCESS } },
+    spec: { ...SERVER, users, databases: { my_shop: ACCESS } },
     write: () => mariadb('ann', CREATE),
     read: () => mariadb('ann', SELECT),
   },
   {
     kind: 'Redis',
-    spec: {},
+    spec: SERVER,
+    // Only the new operator can add this replica.
+    change: { replicas: 2 },
     write: () => redis('SET', 'fruit', 'apple'),
     read: () => redis('GET', 'fruit'),
   },
   {
     kind: 'RabbitMQ',
-    spec: { users, vhosts: { shop: ACCESS } },
+    spec: { ...SERVER, users, vhosts: { shop: ACCESS } },
     async write() {
       await amqp('declare-queue', '--durable', '--queue=orders')
       return amqp('publish', '--persistent', '--routing-key=orders', '--body=apple')
     },
     read: () => amqp('get', '--queue=orders'),
+  },
+  {
+    kind: 'Kafka',
+    spec: { kafka: SERVER, zookeeper: SERVER },
+    change: { topics: [{ name: 'returns' }] },
+    write: () => kcat('-P'),
+    read: () => kcat('-C -e -c1 -f %s'),
   },
 ]
 
@@ -105,14 +130,21 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
     installTools(['test/kubernetes/operators'])
     node = await startNode()
     await installKeelson(node, suppliedPart(RELEASE))
+    await disableLeaderElection(node)
     tenant = await createTenant(node)
-    for (const install of [installCloudNativePg, installMariaDb, installRedis, installRabbitMq])
+    await updateTenant(node, NAMESPACE, { ingress: true })
+
+    await installRedis(node, 'redis-operator-spotahome')
+    for (const install of [installCloudNativePg, installMariaDb, installRabbitMq, installKafka])
       await install(node)
+
+    await addImage(node, { name: KCAT, debian: ['kcat'], cmd: ['sleep', 'infinity'] })
+    await node.kubectl('run', 'kcat', '-n', NAMESPACE, `--image=${KCAT}`)
   })
   afterAll(() => node?.[Symbol.asyncDispose]())
 
-  it.concurrent.each(APPS)('writes to $kind under 0.3.0', async ({ kind, spec, write }) => {
-    await appOf(kind).apply({ ...SERVER, ...spec }, /./)
+  it.concurrent.each(APPS)('writes to $kind under 0.4.0', async ({ kind, spec, write }) => {
+    await appOf(kind).apply(spec, /./)
     await eventually(write).toMatch(/^(OK)?$/)
   })
 
@@ -122,12 +154,35 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
     await upgradeChart(node, '--wait')
     const images = ['pods', '-A', '-ojsonpath={.items[*].spec.containers[*].image}']
     await eventually(() => node.kubectl('get', ...images)).toEqual(
-      expect.not.stringMatching(/keelson-\w+:0\.3\.0/),
+      expect.not.stringMatching(/keelson-\w+:0\.4\.0/),
     )
+
+    await addRedisOperatorImage(node)
+    await node.kubectl('delete', 'pods', '--all', '-n', 'cozy-redis-operator')
+
     // A new generation shows that the upgraded layer has reconciled the app.
-    await Promise.all(APPS.map(({ kind }) => appOf(kind).apply({ external: true })))
+    await Promise.all(
+      APPS.map(({ kind, change = { external: true } }) => appOf(kind).apply(change)),
+    )
     expect(await credentialsAndVolumes()).toMatchObject(before)
   })
 
   it.each(APPS)('reads back from $kind', ({ read }) => eventually(read).toEqual('apple'))
+
+  it('says in app list what should replace ZooKeeper and ingress-nginx', async () => {
+    const listing = (): Promise<string> => keelson(node, 'app', 'list')
+
+    await eventually(listing).toMatch(/Kafka.* copy the topics to a new Kafka app/)
+    await eventually(listing).toMatch(/Ingress.* set controller to traefik/)
+  })
+
+  // The node has no image of ingress-nginx, so no request is in flight.
+  it('moves the Ingress to Traefik, and keeps its Service', async () => {
+    const address = await node.serviceAddress(NAMESPACE, 'ingress-controller')
+    await addImage(node, TRAEFIK)
+
+    await testApp(() => tenant, 'Ingress', 'ingress').apply({ controller: 'traefik', replicas: 1 })
+
+    await eventually(() => node.run('curl', ['-s', address])).toMatch('404 page not found')
+  })
 })

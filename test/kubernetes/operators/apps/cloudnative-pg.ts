@@ -7,14 +7,17 @@ import { operatorProgram } from '../../programs.ts'
 import { suppliedPart } from '../supplied-parts.ts'
 import { once } from './tenant.ts'
 
+/** The plugin is built with the libraries of this module. */
 const OPERATOR = 'github.com/cloudnative-pg/cloudnative-pg@v1.30.2'
-const VERSION = OPERATOR.split('@v')[1]
+const VERSION = '1.30.0'
 const PLUGIN = 'github.com/cloudnative-pg/plugin-barman-cloud@v0.15.0'
 const NAMESPACE = 'cnpg-system'
 const ACCOUNT = 'echo postgres:x:26:26::/var/lib/postgresql:/bin/sh >>etc/passwd'
 
-/** The operator's release manifest in KEELSON_PARTS. */
-export const CNPG_MANIFEST: string = `cnpg-${VERSION}.yaml`
+const CNPG_MANIFEST: string = `cnpg-${VERSION}.yaml`
+
+/** The operator's files in KEELSON_PARTS. */
+export const CNPG_PARTS: readonly string[] = [CNPG_MANIFEST, 'cnpg-manager']
 
 /** The backup plugin's release manifest in KEELSON_PARTS. */
 export const BARMAN_MANIFEST = 'plugin-barman-cloud.yaml'
@@ -96,7 +99,7 @@ export const installCloudNativePg = once(async (node: TestNode) => {
   await addImage(node, POSTGRES)
   await addImage(node, {
     name,
-    files: { '/operator/manager_amd64': await operatorProgram(OPERATOR, 'cmd/manager') },
+    files: { '/operator/manager_amd64': suppliedPart('cnpg-manager') },
     script: 'ln -s operator/manager_amd64 manager',
     user: 65532,
   })

@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { addImage, programImage } from '../../node/index.ts'
 import { lacksParts, suppliedPart } from '../supplied-parts.ts'
-import { CNPG_MANIFEST, installCloudNativePg, POSTGRES } from './cloudnative-pg.ts'
+import { CNPG_PARTS, installCloudNativePg, POSTGRES } from './cloudnative-pg.ts'
 import { expectMetrics } from './metrics.ts'
 import { runPod } from './run-pod.ts'
 import { eventually, readSecret, type Tenant, testApp } from './tenant.ts'
@@ -20,7 +20,7 @@ export function ferretDbTests(tenant: () => Tenant): void {
     return runPod(tenant(), 'pymongo', { debian: ['python3-pymongo'] }, 'python3 -c "$1"', code)
   }
 
-  const isSkipped = lacksParts('FerretDB', 'ferretdb', 'documentdb', CNPG_MANIFEST)
+  const isSkipped = lacksParts('FerretDB', 'ferretdb', 'documentdb', ...CNPG_PARTS)
 
   describe.skipIf(isSkipped)('with PyMongo', () => {
     beforeAll(async () => {

@@ -8,13 +8,14 @@ import { relaxProbes } from './probes.ts'
 import { CORE, eventually, list, readSecret, type Tenant, testApp } from './tenant.ts'
 
 const IMAGES = {
-  strimzi: 'quay.io/strimzi/operator:0.45.1-rc1',
-  kafka: 'quay.io/strimzi/kafka:0.45.1-rc1-kafka-3.9.1',
+  strimzi: 'quay.io/strimzi/operator:0.45.2',
+  kafka: 'quay.io/strimzi/kafka:0.45.2-kafka-3.9.2',
 }
 const SERVER = { replicas: 1, size: '512Mi' }
 const ORDERS = { name: 'orders', partitions: 1, replicas: 1 }
 
-async function install(node: TestNode): Promise<void> {
+/** Installs Strimzi and the images that it uses. */
+export async function installKafka(node: TestNode): Promise<void> {
   for (const [part, name] of Object.entries(IMAGES)) {
     const home = `/opt/${part}`
     await addImage(node, {
@@ -86,7 +87,7 @@ export function kafkaTests(tenant: () => Tenant): void {
   }
 
   describe.skipIf(isSkipped)('with Strimzi', () => {
-    beforeAll(() => install(tenant().node))
+    beforeAll(() => installKafka(tenant().node))
 
     it('serves only external clients that log in', async () => {
       const users = { ann: {}, bob: {}, eve: {} }
@@ -100,6 +101,13 @@ export function kafkaTests(tenant: () => Tenant): void {
       expect(await (await clientOf('bob')).consume()).toBe('apple\n')
       await expect((await clientOf()).describe()).rejects.toThrow(/Failed to acquire metadata/)
       await expectScrape(tenant(), 'Kafka', 'kafka-log')
+    })
+
+    it('runs a KRaft controller and no ZooKeeper', async () => {
+      const roles = (await list(tenant(), 'pods', 'strimzi.io/controller=strimzipodset')).map(
+        ({ metadata }) => metadata.labels['strimzi.io/controller-role'],
+      )
+      expect(roles.sort()).toEqual(['false', 'true'])
     })
 
     it('adds a partition, changes a password and removes a user', async () => {
@@ -123,7 +131,7 @@ export function kafkaTests(tenant: () => Tenant): void {
     it("keeps its messages, and removes a user, while it loses the broker's pod", async () => {
       const eve = await clientOf('eve')
       await Promise.all([
-        app.killPods('strimzi.io/name=kafka-log-kafka'),
+        app.killPods('strimzi.io/broker-role=true'),
         app.reaches(/^Progressing: 0 of 1 brokers/).then(() => app.apply({ users: { eve: null } })),
       ])
       await eventually((await clientOf('ann')).consume).toEqual('apple\n')

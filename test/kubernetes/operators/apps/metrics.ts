@@ -13,9 +13,9 @@ export function installMonitoringKinds(node: TestNode): Promise<void> {
 }
 
 /** The metrics in an app's rules and dashboard that are missing from a scrape. */
-export function missingMetrics(kind: string, scraped: string): string[] {
+export function missingMetrics(kind: string, scraped: string, spec = {}): string[] {
   const app = APPS.find((one) => one.kind === kind)!
-  const used = new Set(JSON.stringify(objectsOf(app, 'a', {})).match(/\w+(?=\{namespace=)/g))
+  const used = new Set(JSON.stringify(objectsOf(app, 'a', spec)).match(/\w+(?=\{namespace=)/g))
   used.delete('up')
   expect(used.size).toBeGreaterThan(0)
   return [...used].filter((name) => !new RegExp(`^${name}[ {]`, 'm').test(scraped))
@@ -27,6 +27,7 @@ export async function expectMetrics(
   kind: string,
   selector: string,
   port: string,
+  appSpec = {},
 ): Promise<void> {
   await eventually(async () => {
     let scraped = ''
@@ -35,7 +36,7 @@ export async function expectMetrics(
         for (const { containerPort, name } of ports)
           if (name === port)
             scraped += await curl(tenant, `http://${status.podIP}:${containerPort}/metrics`)
-    return missingMetrics(kind, scraped)
+    return missingMetrics(kind, scraped, appSpec)
   }).toEqual([])
 }
 

@@ -6,7 +6,7 @@ import { installComponent, partImage } from './bundled-operator.ts'
 import { expectScrape } from './metrics.ts'
 import { CORE, eventually, list, NAMESPACE, readSecret, type Tenant, testApp } from './tenant.ts'
 
-const OPERATOR = 'ghcr.io/cozystack/cozystack/redis-operator:v1.3.0-rc1'
+const OPERATOR = 'ghcr.io/freshworks-oss/redis-operator:v3.3.5'
 const PRIMARY = 'redisfailovers-role=master'
 const ADMISSION = '/apis/admissionregistration.k8s.io/v1'
 
@@ -37,9 +37,14 @@ async function blockPod({ node }: Tenant, name: string): Promise<AsyncDisposable
   }
 }
 
+/** Imports a supplied program as the operator's image. */
+export function addRedisOperatorImage(node: TestNode, part = 'redis-operator'): Promise<void> {
+  return addImage(node, partImage(OPERATOR, part))
+}
+
 /** Installs the operator and the images that it uses. */
-export async function installRedis(node: TestNode): Promise<void> {
-  await addImage(node, partImage(OPERATOR, 'redis-operator'))
+export async function installRedis(node: TestNode, part?: string): Promise<void> {
+  await addRedisOperatorImage(node, part)
   await addImage(node, {
     name: 'docker.io/library/redis:8.4.0-alpine',
     suite: 'trixie',

@@ -1,4 +1,4 @@
-/** Ingress with ingress-nginx's controller on Debian's nginx, with curl. */
+/** Ingress with Traefik, or with ingress-nginx's controller on Debian's nginx, and curl. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -8,16 +8,24 @@ import { expectMetrics } from '../apps/metrics.ts'
 import { CORE, curl, eventually, NAMESPACE, type Tenant, testApp } from '../apps/tenant.ts'
 import { suppliedPart } from '../supplied-parts.ts'
 import { startWebServer } from './stand-ins.ts'
-import { OTHER, updateTenant } from './tenants.ts'
+import { APPS_VERSION, OTHER, updateTenant } from './tenants.ts'
 
 /** The node's address, from which curl connects. */
 const CLIENT = '10.244.0.1'
 const SHOP = 'shop.example.org'
+const TEAM = 'team.example.org'
 const MODULES = ['ndk_http', 'ngx_http_lua', 'ngx_http_headers_more_filter']
   .map((name) => `load_module /usr/lib/nginx/modules/${name}_module.so;`)
   .join(' ')
 
-const IMAGE: ImageSpec = {
+/** Traefik from conda-forge. */
+export const TRAEFIK: ImageSpec = {
+  name: 'docker.io/library/traefik:v3.7.9',
+  debian: ['libc6'],
+  conda: ['traefik=3.7'],
+}
+
+const NGINX: ImageSpec = {
   name: 'registry.k8s.io/ingress-nginx/controller:v1.15.1',
   suite: 'trixie',
   debian: ['nginx', 'libnginx-mod-http-lua', 'libnginx-mod-http-headers-more-filter', 'lua-cjson'],
@@ -72,7 +80,7 @@ async function get(tenant: Tenant, origin: string, ...args: readonly string[]): 
 }
 
 /** Declares the tests. */
-export function ingressTests(tenant: () => Tenant): void {
+export function ingressTests(tenant: () => Tenant, controller: 'nginx' | 'traefik'): void {
   const app = testApp(tenant, 'Ingress', 'ingress')
 
   async function expectAnswer(answer: unknown, ...args: readonly string[]): Promise<void> {
@@ -82,17 +90,30 @@ export function ingressTests(tenant: () => Tenant): void {
 
   it("serves the tenant's hosts, and tells them the client's address", async () => {
     const { node } = tenant()
-    await addImage(node, IMAGE)
+    await addImage(node, controller === 'nginx' ? NGINX : TRAEFIK)
+    await updateTenant(node, OTHER, {})
     await publish(tenant(), OTHER, 'other.example.org')
     await publish(tenant(), NAMESPACE, SHOP)
     await updateTenant(node, NAMESPACE, { ingress: true })
-    await app.apply({ replicas: 1 })
+    await app.apply({ controller, replicas: 1 })
     await expectAnswer(CLIENT)
-    await expectMetrics(tenant(), 'Ingress', 'cozystack.io/service=ingress', 'metrics')
+    await expectMetrics(tenant(), 'Ingress', 'cozystack.io/service=ingress', 'metrics', {
+      controller,
+    })
   })
 
   it("does not serve another tenant's host", async () => {
     expect(await get(tenant(), 'http://other.example.org')).toContain('error: 404')
+  })
+
+  it('serves a child tenant that is created later', async () => {
+    const { node } = tenant()
+    const metadata = { name: 'team', namespace: NAMESPACE }
+    await node.apply({ apiVersion: APPS_VERSION, kind: 'Tenant', metadata })
+
+    await eventually(() => publish(tenant(), `${NAMESPACE}-team`, TEAM)).toEqual(undefined)
+
+    await eventually(() => get(tenant(), `http://${TEAM}`)).toEqual(CLIENT)
   })
 
   it('admits only the clients on its whitelist', async () => {
@@ -109,8 +130,14 @@ export function ingressTests(tenant: () => Tenant): void {
   })
 
   it('ignores address headers that do not come from Cloudflare', async () => {
-    await app.apply({ proxyProtocol: false, cloudflareProxy: true })
-    await expectAnswer(CLIENT, '-HCF-Connecting-IP: 192.0.2.1', '-HX-TLS-Client: 192.0.2.1')
+    const headers = ['CF-Connecting-IP', 'X-Forwarded-For', 'X-Real-IP', 'X-TLS-Client']
+    const forged = headers.map((header) => `-H${header}: 192.0.2.1`)
+
+    await app.apply({ proxyProtocol: false, cloudflareProxy: true, whitelist: ['192.0.2.1'] })
+    await expectAnswer(expect.stringContaining('error: 403'), ...forged)
+
+    await app.apply({ whitelist: [] })
+    await expectAnswer(CLIENT, ...forged)
   })
 
   it('serves again after losing its pod', async () => {
