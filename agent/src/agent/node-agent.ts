@@ -41,7 +41,12 @@ import { openFileLedger, readLedgerFile, requiresEncryption } from '../ledger/in
 import { createPortCounters } from '../networks/ovn/index.ts'
 import { discardWireguardKey, openWireguard } from '../networks/wireguard/index.ts'
 import type { NodePluginOptions } from '../storage/csi/index.ts'
-import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pools/index.ts'
+import {
+  ensureFilesystem,
+  findExclusiveWriter,
+  findHolders,
+  installUdevRules,
+} from '../storage/pools/index.ts'
 import { createTlsTransport } from '../storage/transfer/index.ts'
 import { createScreenshotCapture, openConsoles } from '../vms/consoles/index.ts'
 import {
@@ -52,7 +57,7 @@ import {
   startKubeVirtWatchdog,
 } from '../vms/index.ts'
 import { openVirsh } from '../vms/libvirt/index.ts'
-import { createSshDialer, sshDialerDepsOf, withSshRelay } from '../vms/ssh/index.ts'
+import { createSshDialer, sshDialerDepsOf, withPodNetwork, withSshRelay } from '../vms/ssh/index.ts'
 import { LEASE_FILE, startWatchdogService } from '../vms/watchdog/index.ts'
 import { createCrashingRunner } from './crashing-runner.ts'
 import { type Agent, createAgent } from './create-agent.ts'
@@ -181,6 +186,11 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     fencesPods ? KUBEVIRT_WATCHDOG_CAPABILITY : [],
     watchdogService ? WATCHDOG_SERVICE_CAPABILITY : [],
   )
+  const dialOverlay = createSshDialer(sshDialerDepsOf(runner, sysroot, networksDirectory))
+  const dialSsh = withPodNetwork(dialOverlay, runner, async (volume) => {
+    const device = running?.volume(volume)?.devicePath
+    return device ? findExclusiveWriter(device) : undefined
+  })
   const agent = createAgent({
     node,
     facts: { ...facts, capabilities, transferAddress },
@@ -193,10 +203,8 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     findHolders,
     poolKeys,
     consoles: {
-      ...withSshRelay(
-        openConsoles(options.vmsDirectory),
-        createSshDialer(sshDialerDepsOf(runner, sysroot, networksDirectory)),
-        (err) => log.warn({ err }, 'cannot relay an SSH connection'),
+      ...withSshRelay(openConsoles(options.vmsDirectory), dialSsh, (err) =>
+        log.warn({ err }, 'cannot relay an SSH connection'),
       ),
       capture: createScreenshotCapture(runner, libvirtUri, options.vmsDirectory),
       setPassword: createGuestPasswordSetter(() => openVirsh(libvirtUri, clock)),

@@ -23,6 +23,7 @@ import {
   tenants,
   vmsOfOtherEngines,
 } from '../kinds/index.ts'
+import { withDecodedOwner } from './kubernetes-owner.ts'
 import { authorizeMutation } from './mutation.ts'
 import { presentCommitted, resourceHandlers } from './resource.ts'
 import { tenantUsageHandlers } from './tenant-usage.ts'
@@ -41,7 +42,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
       const committed = await submit('CreateTenant', {
         ...admitNamed(request),
         spec: admitTenantSpec(name, specOf.read(request.spec, 'spec')),
-        ...admitOwner({ kubernetes }),
+        ...admitOwner(withDecodedOwner({ kubernetes })),
       })
       return { tenant: presentCommitted(term, tenants, name, committed) }
     },
@@ -65,7 +66,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         dryRun,
         expectedResourceVersion,
         ...(spec && { spec: admitTenantSpec(name, specOf.read(spec, 'spec')) }),
-        ...admitOwner({ kubernetes }),
+        ...admitOwner(withDecodedOwner({ kubernetes })),
       })
       return { tenant: presentCommitted(term, tenants, name, committed) }
     },

@@ -1,5 +1,5 @@
 /** Maps VM names and namespaces between Keelson and Kubernetes, and identifies the pods of VMs. */
-import { createHash } from 'node:crypto'
+import { kubernetesRecordName } from '@keelson/shared/kubernetes-names'
 import { namespaceOf, ROOT_NAMESPACE, tenantOf } from './tenant-tree.ts'
 
 /** Namespace of the VMs of a tenant; those of the operator are in that of the root. */
@@ -7,17 +7,12 @@ export function vmNamespace(tenant: string | undefined): string {
   return tenant ? namespaceOf(tenant) : ROOT_NAMESPACE
 }
 
-const LONGEST = 63
-const MARK = 8
-
 /**
  * Name in Keelson of what is made for an object. It is the same for one that was lost and made
  * again, and no other object has it: a hash of kind, namespace and name is at its end.
  */
 export function recordName(kind: string, namespace: string, name: string): string {
-  const mark = createHash('sha256').update(`${kind}/${namespace}/${name}`).digest('hex')
-  const shown = `${tenantOf(namespace) || namespace}-${name}`.replaceAll(/[^a-z0-9-]/g, '-')
-  return `${shown.slice(0, LONGEST - MARK - 1)}-${mark.slice(0, MARK)}`
+  return kubernetesRecordName({ kind, name, namespace }, tenantOf(namespace))
 }
 
 /** Label of KubeVirt's objects with the name of the VM in Keelson. */

@@ -59,6 +59,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
     'flock',
     'fsfreeze',
     'lsblk',
+    'nsenter',
     'prlimit',
     'setpriv',
     'setsid',

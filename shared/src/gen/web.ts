@@ -2827,6 +2827,7 @@ const KubernetesObjectShape: Shape = {
   namespace: '',
   name: '',
   uid: '',
+  manifest: { maybe: '' },
 }
 
 const NodeSpecShape: Shape = {

@@ -37,7 +37,12 @@ afterEach(async () => {
 
 function service(runner: CommandRunner = local): ReturnType<typeof createNodeService> {
   const volume = { devicePath: device, message: '', phase: 'Ready', sizeBytes: 640 * MIB } as const
-  return createNodeService({ node: 'n1', runner, find: () => volume })
+  return createNodeService({
+    node: 'n1',
+    directory: join(directory, 'pods'),
+    runner,
+    find: () => volume,
+  })
 }
 
 async function stage(runner?: CommandRunner): Promise<void> {
@@ -56,7 +61,8 @@ const makeSmallXfs = (): Promise<string> => runTool('mkfs.xfs', '-q', '-d', 'siz
 const mountedMiB = (): Promise<number> =>
   statfs(place).then(({ blocks, bsize }) => (blocks * bsize) / MIB)
 
-async function publishDevice(pod: string, readonly = false): Promise<string> {
+/** Each call has a new service, as after a restart of the agent. */
+async function startPod(pod: string, readonly = false): Promise<AsyncDisposable> {
   const request = NodePublishVolumeRequest.fromPartial({
     readonly,
     volumeId: 'data',
@@ -68,9 +74,12 @@ async function publishDevice(pod: string, readonly = false): Promise<string> {
     },
   })
   await service().nodePublishVolume!(request, undefined as never)
-  const type = await runTool('stat', '--format=%F', request.targetPath)
-  await unmount(local, request.targetPath)
-  return type
+  return { [Symbol.asyncDispose]: () => unmount(local, request.targetPath) }
+}
+
+async function publishDevice(pod: string, readonly = false): Promise<string> {
+  await using _ = await startPod(pod, readonly)
+  return await runTool('stat', '--format=%F', join(directory, pod))
 }
 
 /** Opens the device through a node of its own, as in a pod. Only qcow2 makes qemu-io exclusive. */
@@ -93,9 +102,40 @@ it('gives no second writer the disk of a running VM', async () => {
     await using _ = await openInQemu('-fqcow2')
     await expect(publishDevice('virt-launcher-b')).rejects.toThrow('still writes to the volume')
     expect(await publishDevice('reader', true)).toBe('block special file')
-    expect(await publishDevice('hp-volume-a')).toBe('block special file')
+    await expect(publishDevice('hp-volume-a')).rejects.toThrow('still writes to the volume')
+
+    const request = { volumeId: 'data', stagingTargetPath: join(directory, 'block') }
+    const unstaging = service().nodeUnstageVolume!(request, undefined as never)
+    await expect(unstaging).rejects.toThrow('still writes to the volume')
   }
   expect(await publishDevice('virt-launcher-b')).toBe('block special file')
+})
+
+it("lets KubeVirt replace the pod of a running guest's hotplugged disk", async () => {
+  await using _pod = await startPod('hp-volume-a')
+  await using _qemu = await openInQemu('-fqcow2')
+
+  expect(await publishDevice('hp-volume-b')).toBe('block special file')
+  await expect(publishDevice('virt-launcher-b')).rejects.toThrow('still writes to the volume')
+})
+
+it.each([
+  ['writer', 'virt-launcher-a'],
+  ['writer', 'hp-volume-a'],
+  ['virt-launcher-a', 'writer'],
+])('lets the pod %s end before %s gets the disk', async (first, second) => {
+  {
+    await using _ = await startPod(first)
+    await expect(publishDevice(second)).rejects.toThrow(`pod ${first} can still write`)
+  }
+
+  await using _reader = await startPod(first, true)
+  expect(await publishDevice(second)).toBe('block special file')
+})
+
+it('lets two ordinary pods share a block volume', async () => {
+  await using _ = await startPod('first')
+  expect(await publishDevice('second')).toBe('block special file')
 })
 
 it.each([

@@ -23,7 +23,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { ObservedReplica } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { ifExists, wrapSystemErrors } from '../pools/index.ts'
-import { findExclusiveWriter } from './guest-locks.ts'
+import { createBlockWriters, requireNoGuest } from './block-writers.ts'
 import {
   checkSectorSize,
   findMountAt,
@@ -45,6 +45,8 @@ export interface NodeServiceOptions {
   /** This node's name. */
   readonly node: string
   readonly runner: CommandRunner
+  /** Where the service records which pods have a block volume. */
+  readonly directory: string
   /** Finds a local volume by name; undefined if there is none. */
   readonly find: (name: string) => LocalVolume | undefined
 }
@@ -56,6 +58,7 @@ const AT_ONCE = 8
 export function createNodeService(options: NodeServiceOptions): ServiceHandlers<Methods> {
   const { node, runner } = options
   const { run } = createKeyedQueue(AT_ONCE)
+  const writers = createBlockWriters(options.directory)
   const find = (name: string): LocalVolume => {
     const volume = options.find(name)
     if (volume) return volume
@@ -86,6 +89,10 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const name = requiredName('volume_id', volumeId)
       const path = required('staging_target_path', stagingTargetPath)
       await run(name, async () => {
+        // A force-deleted guest keeps its hotplugged disks open after their pod is gone.
+        const device = options.find(name)?.devicePath
+        if (device) await ifExists(requireNoGuest(device))
+
         const place = await resolveMountPath(path)
         if (place !== undefined) await unmount(runner, place)
       })
@@ -101,8 +108,13 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         await requireSharedMounts(await existing(target))
 
         if (use.as === 'Device') {
-          const isNewWriter = !readonly && !isHotplugPod(request.volumeContext)
-          return showDevice(runner, deviceOf(name, volume), await existing(target), isNewWriter)
+          const device = deviceOf(name, volume)
+          const place = await existing(target)
+          if (await findMountAt(place)) return
+
+          const pod = request.volumeContext['csi.storage.k8s.io/pod.name'] ?? ''
+          await writers.admit(device, place, pod, readonly)
+          return showDevice(runner, device, place)
         }
         const device = knownDeviceOf(name, volume)
         const staged = await existing(required('staging_target_path', stagingTargetPath))
@@ -123,6 +135,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         const place = await resolveMountPath(target)
         if (place === undefined) return
         await unmount(runner, place)
+        await writers.forget(place)
         await removeMountPoint(place)
       })
       return {}
@@ -216,25 +229,8 @@ async function showDirectory(
   if (isReadonly) await mount(runner, ['-o', 'remount,bind,ro', place])
 }
 
-/** KubeVirt replaces the pod that holds a VM's hotplugged disks while the guest uses them. */
-function isHotplugPod(context: Readonly<Record<string, string>>): boolean {
-  return context['csi.storage.k8s.io/pod.name']?.startsWith('hp-volume-') ?? false
-}
-
 /** The pod gets the device as a file of its own. */
-async function showDevice(
-  runner: CommandRunner,
-  device: string,
-  place: string,
-  isNewWriter: boolean,
-): Promise<void> {
-  if (await findMountAt(place)) return
-  const writer = isNewWriter && (await findExclusiveWriter(device))
-  if (writer)
-    throw new KeelsonError(
-      'FAILED_PRECONDITION',
-      `a VM on this node still writes to the volume (QEMU process ${writer})`,
-    )
+async function showDevice(runner: CommandRunner, device: string, place: string): Promise<void> {
   const handle = await wrapSystemErrors(`make ${place}`, () => open(place, 'a', 0o600))
   await handle.close()
   await mount(runner, ['--bind', device, place])

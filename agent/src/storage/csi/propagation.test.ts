@@ -10,12 +10,13 @@ const PUBLISH = `
   const { createNodeService } = await import('${join(import.meta.dirname, 'node-service.ts')}')
   const { execFileSync } = process.getBuiltinModule('child_process')
   const service = createNodeService({
+    directory: process.argv[1] + '.records',
     runner: { run: ({ file, args }) => execFileSync(file, args) },
     find: () => ({ phase: 'Ready', devicePath: '/dev/null' }),
   })
   const volumeCapability = { accessType: { $case: 'block', value: {} }, accessMode: { mode: 1 } }
   await service
-    .nodePublishVolume({ volumeId: 'data', targetPath: process.argv[1], readonly: true, volumeCapability })
+    .nodePublishVolume({ volumeId: 'data', targetPath: process.argv[1], readonly: true, volumeCapability, volumeContext: {} })
     .catch((error) => console.log(error.message))`
 
 it.each([

@@ -35,7 +35,7 @@ export const restore = defineVerb({
   summary: 'restore a backup to a new volume or VM, or over its VM',
   description:
     'With --in-place, the VM is snapshotted, and then the backup overwrites its disks. ' +
-    'Otherwise nothing is overwritten. ' +
+    'Otherwise nothing is overwritten. A VMInstance is restored with its VMDisks. ' +
     'A VM that is restored under its original name gets its UUID and ' +
     'addresses back; under another name it gets new ones, and no traffic from load ' +
     'balancers. Missing overlay networks are created ' +

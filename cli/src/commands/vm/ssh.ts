@@ -20,7 +20,8 @@ export const ssh = defineVerb({
   name: 'ssh',
   summary: 'log in to a VM with your own ssh, through the API',
   description:
-    'The VM needs an address on a Keelson network, but no floating IP or security group rule. ' +
+    'The VM needs an address on a Keelson network or, with KubeVirt, on the pod network, but no ' +
+    'floating IP or security group rule. ' +
     'Waits up to 30 minutes for its SSH server. Arguments after -- go to ssh, whose exit code ' +
     'is returned. A live migration ends the connection.',
   args: {

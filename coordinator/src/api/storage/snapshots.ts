@@ -13,6 +13,7 @@ import {
   snapshots,
   volumes,
 } from '../../kinds/index.ts'
+import { withDecodedOwner } from '../kubernetes-owner.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -51,7 +52,10 @@ export function snapshotHandlers(
     async restoreSnapshot(request, context) {
       const { actor, term } = authorizeMutation(current, context)
       const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
-      const command = restoreSnapshotCommand(term.admission, actor, { ...request, sizeBytes })
+      const command = restoreSnapshotCommand(term.admission, actor, {
+        ...withDecodedOwner(request),
+        sizeBytes,
+      })
       const committed = await term.pipeline.submit(command)
       return {
         volume: presentCommitted(term, volumes, request.volume, committed),

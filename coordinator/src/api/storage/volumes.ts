@@ -15,6 +15,7 @@ import {
 } from '../../kinds/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
 import { readCopyLimit } from '../copy-limit.ts'
+import { withDecodedOwner } from '../kubernetes-owner.ts'
 import { authorizeMutation, type MutationContext } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -64,7 +65,10 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
     async cloneVolume(request, context) {
       const { actor, term } = authorizeMutation(current, context)
       const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
-      const command = cloneVolumeCommand(term.admission, actor, { ...request, sizeBytes })
+      const command = cloneVolumeCommand(term.admission, actor, {
+        ...withDecodedOwner(request),
+        sizeBytes,
+      })
       const committed = await term.pipeline.submit(command)
       return {
         operation: operationOf(committed, request),
@@ -177,7 +181,7 @@ function attachmentHandlers(current: CurrentTerm): ServiceHandlers<typeof Volume
 
 function creation({ actor, term }: MutationContext, request: CreateVolumeRequest) {
   const spec = required(volumeSpecCodec).read(request.spec, 'spec')
-  const command = createVolumeCommand(term.admission, actor, request, spec)
+  const command = createVolumeCommand(term.admission, actor, withDecodedOwner(request), spec)
   return request.omitReport ? { ...command, isUnreported: true as const } : command
 }
 

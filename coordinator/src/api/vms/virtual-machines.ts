@@ -3,7 +3,6 @@
 import type {
   BatchCreateVirtualMachineResult,
   CreateVirtualMachineRequest,
-  KubernetesObject,
   UpdateVirtualMachineRequest,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
@@ -12,7 +11,6 @@ import { findLoginWarning } from '@keelson/shared/cloud-init'
 import {
   engineReportCodec,
   int64,
-  kubernetesObjectCodec,
   placementReportCodec,
   powerActionCodec,
   required,
@@ -37,6 +35,7 @@ import {
 import { nodeOfUnmanaged } from '../../state/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
 import { readCopyLimit } from '../copy-limit.ts'
+import { withDecodedOwner } from '../kubernetes-owner.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
@@ -189,9 +188,9 @@ export function creation(
     throw new KeelsonError('INVALID_ARGUMENT', 'spec.compute: is missing')
   const spec = completeVmSpec(pipeline.state, request.name, asked, {
     tenant: request.tenant,
-    ...originOf(request),
+    ...withDecodedOwner({ kubernetes: request.kubernetes }),
   })
-  const named = { ...request, ...originOf(request) }
+  const named = withDecodedOwner(request)
   return { ...createVirtualMachineCommand(admission, actor, named, spec), defaulted }
 }
 
@@ -199,11 +198,6 @@ export function creation(
 function readSpec(wire: CreateVirtualMachineRequest['spec']): VirtualMachineSpec {
   const spec = required(virtualMachineSpecCodec).read(wire, 'spec')
   return { ...spec, compute: { ...spec.compute, cpuModel: wire?.compute?.cpuModel ?? '' } }
-}
-
-/** The object of Kubernetes that a request names. */
-function originOf({ kubernetes }: { readonly kubernetes?: KubernetesObject | undefined }) {
-  return kubernetes && { kubernetes: kubernetesObjectCodec.read(kubernetes, 'kubernetes') }
 }
 
 function change(
@@ -225,7 +219,7 @@ function change(
     ),
     ...(asked && { spec: completeVmSpec(pipeline.state, name, asked) }),
     ...(runPolicy !== undefined && { runPolicy: runPolicyCodec.read(runPolicy, 'run_policy') }),
-    ...originOf(request),
+    ...withDecodedOwner({ kubernetes: request.kubernetes }),
   })
 }
 

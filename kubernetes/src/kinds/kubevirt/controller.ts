@@ -147,7 +147,11 @@ export function createKubeVirtController(
     { instance, machine, seen }: Scene,
     desired: Guest,
   ): Promise<readonly [Guest, string]> {
-    const held = findHeldDisks(desired, seen, (await engine.find())!.instances.all())
+    const instances = (await engine.find())!.instances.all()
+    const held = findHeldDisks(desired, seen, instances, (disk) => {
+      const { volume = '' } = machine.status!.disks.find(({ name }) => name === disk.name) ?? {}
+      return world.cluster.volumes.all().get(volume)?.status?.attachments[0]?.node
+    })
     const disks = desired.disks.filter((one) => !held.some(({ disk }) => disk === one))
     const guest = { ...desired, disks }
     const canHotplug = instance && !machine.status!.targetNode

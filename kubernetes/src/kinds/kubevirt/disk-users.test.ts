@@ -70,11 +70,39 @@ it('protects a VM between two instances, and leaves other claims alone', async (
 
 it('withholds a disk until its former guest has released it', () => {
   const guest = { name: 'db', namespace: 'shop', disks: [{ name: 'moved', claim: 'data' }] }
-  const held = (other: KubeVirtVmi) => findHeldDisks(guest, undefined, new Map([['', other]]))
+  const held = (other: KubeVirtVmi) =>
+    findHeldDisks(guest, undefined, new Map([['', other]]), () => undefined)
   const volumeStatus = [{ name: 'root', persistentVolumeClaimInfo: { claimName: 'data' } }]
   expect(held(running)[0]?.message).toMatch('disk "moved" is still in use by web')
   expect(held({ ...running, spec: {}, status: { volumeStatus } })).toHaveLength(1)
   expect(held(instance('Succeeded'))).toEqual([])
   expect(held(instance('Running', {}, 'db'))).toEqual([])
   expect(held({ ...running, metadata: { name: 'web', namespace: 'other' } })).toEqual([])
+})
+
+it('hotplugs no disk that is still attached without an instance', () => {
+  const guest = { name: 'web', namespace: 'shop', disks: [{ name: 'moved', claim: 'data' }] }
+  const held = (own: KubeVirtVmi, node?: string) =>
+    findHeldDisks(guest, undefined, new Map([['shop/web', own]]), () => node)
+
+  expect(held({ ...running, spec: {} }, 'n1')[0]?.message).toMatch('is still in use on n1')
+  expect(held({ ...running, spec: {} })).toEqual([])
+  expect(held(running, 'n1')).toEqual([])
+})
+
+it.each([
+  ['a waiting pod', false, {}, 'Pending', false],
+  ['a finished pod', true, {}, 'Succeeded', false],
+  ['a reader', true, {}, 'Pending', true],
+  ["the migration's target", true, { 'kubevirt.io': 'virt-launcher' }, 'Pending', false],
+])('allows a migration beside %s: %s', async (_, isAllowed, labels, phase, readOnly) => {
+  const spec = { volumes: [{ persistentVolumeClaim: { claimName: 'data', readOnly } }] }
+
+  const reason = await reasonWith({
+    Pod: [{ metadata: { name: 'rival', labels }, spec, status: { phase } }],
+    VirtualMachineInstance: [running],
+    VirtualMachineInstanceMigration: [migration('Scheduling')],
+  })
+
+  expect(reason).toBe(isAllowed ? undefined : 'pod shop/rival would write to it too')
 })

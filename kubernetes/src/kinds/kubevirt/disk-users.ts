@@ -9,6 +9,7 @@ import {
   finalizerNamed,
   type KubeObject,
   type ObjectKind,
+  PODS,
 } from '../../api-server/index.ts'
 import { claimOf } from '../../cluster/index.ts'
 import { PERSISTENT_VOLUMES, type PersistentVolume } from '../persistent-volume/index.ts'
@@ -53,6 +54,25 @@ function holdsClaim({ spec, status }: KubeVirtVmi, claim: string): boolean {
   return isUnplugging || ownsClaim(spec, claim)
 }
 
+interface Pod extends KubeObject {
+  readonly spec: {
+    readonly volumes?: readonly {
+      readonly persistentVolumeClaim?: { readonly claimName: string; readonly readOnly?: boolean }
+    }[]
+  }
+  readonly status?: { readonly phase?: string }
+}
+
+/** Whether a pod other than KubeVirt's has the claim for writing, or waits for it. */
+function mayWrite({ metadata, spec, status }: Pod, claim: string): boolean {
+  if (metadata.labels?.['kubevirt.io']) return false
+  if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return false
+
+  return (spec.volumes ?? []).some(
+    ({ persistentVolumeClaim: source }) => source?.claimName === claim && !source.readOnly,
+  )
+}
+
 /** The namespace and name of a volume's claim. A long name does not fit in the volume's labels. */
 async function findClaim(api: Pick<ApiServer, 'get'>, volume: Volume): Promise<readonly string[]> {
   const labelled = claimOf(volume)
@@ -90,6 +110,10 @@ async function tryDualAttach(api: ApiServer, volume: Volume): Promise<string | u
   if (instance?.status?.phase === 'Running' && !instance.metadata.deletionTimestamp) {
     const open = (await list<Migration>(MIGRATIONS)).filter((one) => !hasEnded(one))
     if (open.some(({ spec }) => spec.vmiName === instance.metadata.name)) {
+      // A pod that waits for the claim on the target node would get it too.
+      const rival = (await list<Pod>(PODS)).find((pod) => mayWrite(pod, claim))
+      if (rival) return `pod ${namespace}/${rival.metadata.name} would write to it too`
+
       if (!DUAL_ATTACH.isHeld(instance)) await DUAL_ATTACH.hold(api, INSTANCES, instance)
       return undefined
     }
@@ -113,16 +137,27 @@ export function findHeldDisks(
   guest: Pick<Guest, 'disks' | 'name' | 'namespace'>,
   seen: KubeVirtVm | undefined,
   instances: ReadonlyMap<string, KubeVirtVmi>,
+  attachedOn: (disk: GuestDisk) => string | undefined,
 ): readonly HeldDisk[] {
   return guest.disks.flatMap((disk) => {
     if (disk.isOptical || disk.isReadOnly) return []
     if (seen && ownsClaim(seen.spec.template.spec, disk.claim)) return []
-    const holder = [...instances.values()].find((one) => {
-      const { name, namespace } = one.metadata
-      return namespace === guest.namespace && name !== guest.name && holdsClaim(one, disk.claim)
-    })
-    if (!holder) return []
-    const message = `disk "${disk.name}" is still in use by ${holder.metadata.name}; restart or stop that VM`
+
+    const holders = [...instances.values()].filter(
+      (one) => one.metadata.namespace === guest.namespace && holdsClaim(one, disk.claim),
+    )
+    const other = holders.find(({ metadata }) => metadata.name !== guest.name)
+    if (other) {
+      const message = `disk "${disk.name}" is still in use by ${other.metadata.name}; restart or stop that VM`
+      return [{ disk, message }]
+    }
+
+    // A force-deleted guest has no instance, but its disks stay attached until its QEMU has exited.
+    const isHotplug = holders.length === 0 && instances.has(`${guest.namespace}/${guest.name}`)
+    const node = isHotplug && attachedOn(disk)
+    if (!node) return []
+
+    const message = `disk "${disk.name}" is still in use on ${node}, by a pod or a deleted guest`
     return [{ disk, message }]
   })
 }

@@ -160,7 +160,12 @@ export function createVmDiskController(world: ControllerContext): Controller {
         await hold(api, VM_DISKS, disk)
         return undefined
       }
-      const beginning = resolveDiskSource(disk, claimed())
+
+      // An import from the disk's original source would overwrite the restored data.
+      const isRestored = volume?.meta?.kubernetes?.uid === ''
+      const beginning: ResolvedDiskSource = isRestored
+        ? { as: 'Blank' }
+        : resolveDiskSource(disk, claimed())
       try {
         return volume ? await tend(disk, volume, beginning) : await make(disk, beginning)
       } catch (error) {

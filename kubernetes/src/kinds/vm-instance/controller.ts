@@ -19,6 +19,7 @@ import {
 import { createCompanionReconciler } from './companion.ts'
 import type { VmInstance } from './definition.ts'
 import { resolveInstanceDisks } from './disks.ts'
+import { manifestOf, TOO_LARGE } from './manifest.ts'
 import { createKeelsonNetworkFinder } from './networks.ts'
 import { changedSpec, type Disk, newVm } from './plan.ts'
 import { type InstanceSize, resolveInstanceSize } from './size.ts'
@@ -49,7 +50,10 @@ export function createVmInstanceController(world: ControllerContext): Controller
     vm?: VirtualMachine,
   ) => {
     const fields = vm ? instanceStatusFields(vm) : { phase: 'Pending', host: null, address: null }
-    const warnings = warningConditions(await addresses.warningsOf(instance))
+    const warnings = warningConditions([
+      ...(await addresses.warningsOf(instance)),
+      ...(manifestOf(instance, disks.all()) ? [] : [TOO_LARGE]),
+    ])
     await updateObjectStatus(world, VM_INSTANCES, instance, [...facts, ...warnings], fields)
   }
 
@@ -92,7 +96,8 @@ export function createVmInstanceController(world: ControllerContext): Controller
     found: readonly Disk[],
   ): Promise<void> {
     const { name, namespace = '', uid = '' } = instance.metadata
-    const kubernetes = { kind: VM_INSTANCES.kind, namespace, name, uid }
+    const manifest = manifestOf(instance, disks.all())
+    const kubernetes = { kind: VM_INSTANCES.kind, namespace, name, uid, manifest }
     const calls = cluster.api.virtualMachines
     const networks = await ownNetworks(instance, vm)
     if (!vm) {
@@ -106,12 +111,13 @@ export function createVmInstanceController(world: ControllerContext): Controller
     }
     const spec = changedSpec(vm, instance, size, found, networks)
     // An object that was lost with its API server and recreated adopts its VM.
-    const isOther = vm.meta!.kubernetes?.uid !== uid
-    if (!spec && !isOther) return
+    const stored = vm.meta!.kubernetes
+    const isOutdated = stored?.uid !== uid || stored.manifest !== manifest
+    if (!spec && !isOutdated) return
     await calls.updateVirtualMachine({
       name: vm.meta!.name,
       ...(spec && { spec, expectedResourceVersion: vm.meta!.resourceVersion }),
-      ...(isOther && { kubernetes }),
+      ...(isOutdated && { kubernetes }),
     })
   }
 

@@ -6,15 +6,19 @@ import { hasPreference } from '../instance-type/index.ts'
 import type { GuestResolver } from '../kubevirt/index.ts'
 import { DISK_PREFIX, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
 import type { VmInstance } from './definition.ts'
+import { createRestoredObjects } from './manifest.ts'
 import { instanceNetworkNames } from './networks.ts'
 import { firmwareUuid, fullName, secretNames, serviceSelector } from './objects.ts'
 import { resolveInstanceSize } from './size.ts'
 
 /** Creates the resolver. */
-export function createInstanceGuestResolver({ api, objects }: ControllerContext): GuestResolver {
+export function createInstanceGuestResolver(world: ControllerContext): GuestResolver {
+  const { api, objects } = world
   const instances = objects<VmInstance>(VM_INSTANCES)
   const disks = objects<VmDisk>(VM_DISKS)
   const resolve: GuestResolver['resolve'] = async (vm, { name, namespace, uid }) => {
+    if (uid === '') return createRestoredObjects(world, vm)
+
     await Promise.all([instances.listed, disks.listed])
     const instance = instances.all().get(`${namespace}/${name}`)
     if (instance?.metadata.uid !== uid) return `VMInstance ${namespace}/${name} is gone`

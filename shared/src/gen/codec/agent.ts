@@ -52,6 +52,7 @@ export const sshTargetCodec = to.record<pb.SshTarget, model.SshTarget>({
   address: to.text,
   macAddress: to.text,
   sourceAddress: to.text,
+  guestVolume: to.optional(to.text),
 })
 
 export const consoleInputCodec = to.record<pb.ConsoleInput, model.ConsoleInput>({

@@ -12,6 +12,7 @@ export const kubernetesObjectCodec = to.record<pb.KubernetesObject, model.Kubern
   namespace: to.text,
   name: to.text,
   uid: to.text,
+  manifest: to.optional(to.text),
 })
 
 export const objectMetaCodec = to.record<pb.ObjectMeta, model.ObjectMeta>({

@@ -76,6 +76,11 @@ export interface SshTarget {
   readonly macAddress: string
   /** Unallocated address in the VM's subnet to connect from. */
   readonly sourceAddress: string
+  /**
+   * For a KubeVirt guest on the pod network, a volume that only it writes to. The agent finds the
+   * guest's pod by that volume, and the other fields are empty.
+   */
+  readonly guestVolume?: string
 }
 
 /**

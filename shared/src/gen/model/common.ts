@@ -14,8 +14,13 @@ export interface KubernetesObject {
   readonly namespace: string
   /** Resource name. */
   readonly name: string
-  /** Kubernetes UID, which distinguishes recreated objects of the same name. */
+  /**
+   * Kubernetes UID, which distinguishes recreated objects of the same name.
+   * Empty after a restore, which leaves it to the Kubernetes layer to create the object.
+   */
   readonly uid: string
+  /** For a VMInstance, its spec and those of its VMDisks as JSON. Backups include it. */
+  readonly manifest?: string
 }
 
 /**

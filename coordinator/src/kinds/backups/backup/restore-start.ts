@@ -41,7 +41,8 @@ export function startRestoredVm(draft: Draft, { vm }: RestoreRecord): string | u
     includeDecision(draft, (state) => {
       const decision = decideUpdateVirtualMachine(state, {
         type: 'UpdateVirtualMachine',
-        stamp: draft.stamp,
+        // A restored VMInstance takes its run strategy from the record.
+        stamp: { ...draft.stamp, role: 'kubernetes' },
         name: vm.name,
         runPolicy: vm.runPolicy,
         setLabels: {},

@@ -25,6 +25,7 @@ import {
   restoreRouting,
   type SavedVm,
 } from './networks/index.ts'
+import type { PlannedInstance } from './restore-instance.ts'
 import { restoredRules, restoredVolumeSpec, restoreMode } from './restore-specs.ts'
 import { sourceOf } from './source.ts'
 
@@ -33,6 +34,7 @@ export function createRestoredVm(
   context: RestoreContext,
   saved: SavedVm,
   name: string,
+  instance: PlannedInstance | undefined,
 ): VirtualMachine {
   const { backup, command, draft, notes, tenant } = context
   const { sourceUid } = backup.status
@@ -40,12 +42,19 @@ export function createRestoredVm(
   const keepsUid = copyRule('ObjectMeta', 'uid', mode) === 'keep'
   const uid = keepsUid && isUnusedUid(draft.state, sourceUid) ? sourceUid : draft.stamp.uid
   const isRecovery = restoreNetworks(context, saved)
-  const volumes = saved.spec.disks.map((disk, index) => newVolume(context, disk, index, name, mode))
+  const volumes = saved.spec.disks.map((disk, index) => {
+    const volume = instance?.disks[index]?.record ?? freeVolumeName(context, disk, name, mode)
+    return newVolume(context, disk, index, volume, mode)
+  })
   const renewals = { runPolicy: 'Halted', nodes: [], volumes } as const
   const copy = copiedVmSpec(mode, availableSpec(context, saved), renewals, notes)
-  const { disks } = copy
+  const disks = copy.disks.map((disk, index) => ({
+    ...disk,
+    name: instance?.disks[index]?.object.name ?? disk.name,
+  }))
   const spec: VirtualMachineSpec = admitVmSpec(name, {
     ...copy,
+    disks,
     interfaces: copy.interfaces.map((one) => withFreeAddresses(context, one)),
   })
   const source = { ...saved, uid: sourceUid }
@@ -58,13 +67,14 @@ export function createRestoredVm(
       labels: copiedVmLabels(draft.state, mode, source, command.labels, notes),
       tenant,
       spec,
+      ...(instance && { kubernetes: instance.object }),
       volumeUids: disks.map((disk) => derivedUid(draft.stamp.uid, `disk/${disk.name}`)),
     }),
   )
   const created = inSavedForm(draft.get('virtualMachine', name)!, saved.spec)
   const vm = copiedVmRecord(mode, saved, created)
   draft.put('virtualMachine', name, vm)
-  labelVolumes(context, mode, vm)
+  labelVolumes(context, mode, vm, instance)
   restoreRouting(context, saved, isRecovery, mode === 'replace' ? name : undefined)
   return vm
 }
@@ -89,14 +99,12 @@ function isUnusedUid(state: StateView, uid: string): boolean {
   )
 }
 
-function newVolume(
-  context: RestoreContext,
+function freeVolumeName(
+  { draft, tenant }: RestoreContext,
   disk: VirtualMachineDisk,
-  index: number,
   vm: string,
   mode: CopyMode,
-): VirtualMachineDisk['source'] {
-  const { draft, tenant } = context
+): string {
   const unique = `${derivedUid(draft.stamp.uid, disk.name).slice(0, 8)}-${disk.name}`
   const candidates = [
     ...(copyRule('ObjectMeta', 'name', mode) === 'keep' ? [localName(volumeOf(disk))] : []),
@@ -104,10 +112,19 @@ function newVolume(
     `${localName(vm)}-${unique}`,
     `restored-${unique.slice(0, 8)}`,
   ]
-  const name = candidates
+  return candidates
     .filter((one) => one.length <= 63)
     .map((one) => idFor(draft.state, 'volume', tenant, one))
     .find((id) => !draft.get('volume', id))!
+}
+
+function newVolume(
+  context: RestoreContext,
+  disk: VirtualMachineDisk,
+  index: number,
+  name: string,
+  mode: CopyMode,
+): VirtualMachineDisk['source'] {
   const keep = disk.source.type === 'Volume' || disk.source.newVolume.keep
   const spec = restoredVolumeSpec(context, mode, index)
   return { type: 'NewVolume', newVolume: { name, keep, spec } }
@@ -147,11 +164,17 @@ function inSavedForm(vm: VirtualMachine, saved: VirtualMachineSpec): VirtualMach
   return { ...vm, spec: { ...vm.spec, disks, interfaces } }
 }
 
-function labelVolumes(context: RestoreContext, mode: CopyMode, { spec }: VirtualMachine): void {
+function labelVolumes(
+  context: RestoreContext,
+  mode: CopyMode,
+  { spec }: VirtualMachine,
+  instance: PlannedInstance | undefined,
+): void {
   const { backup, command, draft } = context
   for (const [index, name] of spec.disks.map(volumeOf).entries()) {
     const volume = draft.get('volume', name)!
     const labels = copiedLabels(mode, sourceOf(backup).volumes[index]!.labels, command.labels)
-    draft.put('volume', name, { ...volume, meta: { ...volume.meta, labels } })
+    const owner = instance && { kubernetes: instance.disks[index]!.object }
+    draft.put('volume', name, { ...volume, meta: { ...volume.meta, labels, ...owner } })
   }
 }

@@ -7,6 +7,7 @@ import {
   RESTORING,
   scopeOf,
   setCondition,
+  type VirtualMachine,
 } from '@keelson/shared/model'
 import { startOperation } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
@@ -23,6 +24,7 @@ import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
 import { findReadyBackup } from './lookup.ts'
 import { type RestoreContext, type SavedVm, withoutNetworking } from './networks/index.ts'
+import { planInstance } from './restore-instance.ts'
 import { restoredVolumeSpec, restoreMode } from './restore-specs.ts'
 import { reserveStart } from './restore-start.ts'
 import { createRestoredVm } from './restore-vm.ts'
@@ -39,8 +41,12 @@ export function decideRestoreBackup(
   const tenant = ownerOfRestore(backup, command)
   const context: RestoreContext = { draft, command, backup, tenant, notes: new Set() }
   const saved = command.disk === '' ? savedVmOf(context) : undefined
-  const vm = saved && createRestoredVm(context, saved, newId(context, 'virtualMachine', saved.name))
-  const disks = vm?.status.disks ?? [createRestoredVolume(context)]
+  if (!['', tenant].includes(scopeOf(command.name))) {
+    refuseInvalid(`name: a restored ${saved ? 'VM' : 'volume'} belongs to the owner of its backup`)
+  }
+
+  const vm = saved && createVm(context, saved)
+  const disks = vm ? disksOf(vm, backup) : [createRestoredVolume(context)]
   const volumes = disks.map((disk) => prepareNewVolume(draft, backup, disk))
   const name = vm?.meta.name ?? volumes[0]!.name
   const subject = `${vm ? 'vm' : 'volume'}/${name}`
@@ -60,6 +66,20 @@ export function decideRestoreBackup(
   return draft.decision({ name, operation, notes: [...context.notes] })
 }
 
+function createVm(context: RestoreContext, saved: SavedVm): VirtualMachine {
+  const instance = planInstance(context, saved)
+  const name = instance?.record ?? newId(context, 'virtualMachine', saved.name)
+  return createRestoredVm(context, saved, name, instance)
+}
+
+/** The disks of a VMInstance can have new names, so they are matched by position. */
+function disksOf(vm: VirtualMachine, backup: BackupRecord): readonly RestoreDisk[] {
+  return backup.status.disks.map(({ name }, index) => ({
+    name,
+    volume: vm.status.disks[index]!.volume,
+  }))
+}
+
 /** Only administrators see the backup of a deleted tenant, and can give it to the namesake. */
 function ownerOfRestore(backup: BackupRecord, { name }: CommandOf<'RestoreBackup'>): string {
   const { tenant } = sourceOf(backup)
@@ -75,7 +95,7 @@ function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefin
     `to restore it for the current tenant of that name: --name ${vm.tenant}/${localName(vm.name)}`,
   )
   const spec = { ...vm.spec, rules: { ...vm.spec.rules, affinities: [] } }
-  return withoutNetworking({ ...vm, tenant, spec })
+  return withoutNetworking({ ...vm, tenant, spec, instance: undefined })
 }
 
 function newId(
@@ -84,8 +104,6 @@ function newId(
   original: string,
 ): string {
   const noun = kind === 'volume' ? 'volume' : 'VM'
-  if (!['', tenant].includes(scopeOf(command.name)))
-    refuseInvalid(`name: a restored ${noun} belongs to the owner of its backup`)
   const id = idFor(draft.state, kind, tenant, checkName(noun, localName(command.name || original)))
   if (draft.get(kind, id))
     throw new KeelsonError('ALREADY_EXISTS', `${noun} "${id}" exists`, {

@@ -1,6 +1,6 @@
 /** Chooses the addresses with which a node connects to the SSH port of one of its VMs. */
-import type { SshTarget, Subnet, VirtualMachine } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import { flatName, type SshTarget, type Subnet, type VirtualMachine } from '@keelson/shared/model'
+import { engineOf, type StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import {
   assignableRanges,
@@ -14,7 +14,8 @@ import {
  * Prefers overlay networks, then IPv4. The source is in the VM's own subnet, so the guest needs no
  * route to answer. FAILED_PRECONDITION if there is no such pair of addresses.
  */
-export function sshTargetOf(state: StateView, { meta, status }: VirtualMachine): SshTarget {
+export function sshTargetOf(state: StateView, vm: VirtualMachine): SshTarget {
+  const { meta, status } = vm
   const candidates = status.interfaces
     .filter(({ portKey }) => portKey !== undefined)
     .flatMap((port) =>
@@ -47,12 +48,32 @@ export function sshTargetOf(state: StateView, { meta, status }: VirtualMachine):
       'widen the subnet, or release an address',
     )
 
-  const alternative =
-    status.engine?.name === 'KubeVirt' ? 'virtctl ssh' : `keelson vm console ${meta.name}`
+  const isKubeVirt = engineOf(state, vm) === 'KubeVirt'
+  const inPod = isKubeVirt && podTarget(vm)
+  if (inPod) return inPod
+
+  const alternative = isKubeVirt ? 'virtctl console' : `keelson vm console ${meta.name}`
   return refusePrecondition(
     `VM "${meta.name}" has no address on a Keelson network`,
     `attach it to a network with a subnet, or use: ${alternative}`,
   )
+}
+
+/** Names a volume instead of an address, because a guest can report any address that it likes. */
+function podTarget({ spec, status }: VirtualMachine): SshTarget | undefined {
+  const lacksPodNetwork = spec.cloudInit && spec.interfaces.length > 0
+  const disk = status.disks.find((_, index) => !spec.disks[index]!.readOnly)
+  if (lacksPodNetwork || !disk) return undefined
+
+  return {
+    guestVolume: flatName(disk.volume),
+    address: '',
+    sourceAddress: '',
+    macAddress: '',
+    networkUid: '',
+    networkKey: 0,
+    mtuBytes: 0,
+  }
 }
 
 function lastFreeAddress(subnet: Subnet, taken: ReadonlySet<string>): string | undefined {

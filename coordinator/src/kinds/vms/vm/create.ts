@@ -139,6 +139,11 @@ function newVm(
   }
 }
 
+/** Omits the manifest, whose user data can contain passwords. */
+function ownerOf(object: VirtualMachine['meta']['kubernetes']): object {
+  return { kubernetes: object && { ...object, manifest: undefined } }
+}
+
 function refuseOther(
   { meta, spec: existing }: VirtualMachine,
   spec: VirtualMachineSpec,
@@ -148,7 +153,7 @@ function refuseOther(
   const { cloudInit, compute: wants, ...wanted } = spec
   const changed = [
     ...describeDifferences({ tenant: meta.tenant ?? '' }, { tenant }),
-    ...describeDifferences({ kubernetes: meta.kubernetes }, { kubernetes }),
+    ...describeDifferences(ownerOf(meta.kubernetes), ownerOf(kubernetes)),
     ...describeDifferences<object>(has, {
       confidentialMode: undefined,
       firmware: undefined,

@@ -215,8 +215,13 @@ export interface KubernetesObject {
   namespace: string;
   /** Resource name. */
   name: string;
-  /** Kubernetes UID, which distinguishes recreated objects of the same name. */
+  /**
+   * Kubernetes UID, which distinguishes recreated objects of the same name.
+   * Empty after a restore, which leaves it to the Kubernetes layer to create the object.
+   */
   uid: string;
+  /** For a VMInstance, its spec and those of its VMDisks as JSON. Backups include it. */
+  manifest?: string | undefined;
 }
 
 /** One observed fact about a resource, as in Kubernetes. */
@@ -612,7 +617,7 @@ export const ObjectMeta_LabelsEntry: MessageFns<ObjectMeta_LabelsEntry> = {
 };
 
 function createBaseKubernetesObject(): KubernetesObject {
-  return { kind: "", namespace: "", name: "", uid: "" };
+  return { kind: "", namespace: "", name: "", uid: "", manifest: undefined };
 }
 
 export const KubernetesObject: MessageFns<KubernetesObject> = {
@@ -628,6 +633,9 @@ export const KubernetesObject: MessageFns<KubernetesObject> = {
     }
     if (message.uid !== "") {
       writer.uint32(34).string(message.uid);
+    }
+    if (message.manifest !== undefined) {
+      writer.uint32(42).string(message.manifest);
     }
     return writer;
   },
@@ -677,6 +685,14 @@ export const KubernetesObject: MessageFns<KubernetesObject> = {
             message.uid = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.manifest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -695,6 +711,7 @@ export const KubernetesObject: MessageFns<KubernetesObject> = {
       namespace: isSet(object.namespace) ? globalThis.String(object.namespace) : "",
       name: isSet(object.name) ? globalThis.String(object.name) : "",
       uid: isSet(object.uid) ? globalThis.String(object.uid) : "",
+      manifest: isSet(object.manifest) ? globalThis.String(object.manifest) : undefined,
     };
   },
 
@@ -712,6 +729,9 @@ export const KubernetesObject: MessageFns<KubernetesObject> = {
     if (message.uid !== "") {
       obj.uid = message.uid;
     }
+    if (message.manifest !== undefined) {
+      obj.manifest = message.manifest;
+    }
     return obj;
   },
 
@@ -724,6 +744,7 @@ export const KubernetesObject: MessageFns<KubernetesObject> = {
     message.namespace = object.namespace ?? "";
     message.name = object.name ?? "";
     message.uid = object.uid ?? "";
+    message.manifest = object.manifest ?? undefined;
     return message;
   },
 };

@@ -4,6 +4,7 @@
  */
 import type {
   FloatingIpSpec,
+  KubernetesObject,
   LoadBalancerSpec,
   NetworkSpec,
   ObjectMeta,
@@ -31,6 +32,8 @@ export interface SavedObject<Spec> {
 export interface SavedVm extends SavedObject<VirtualMachineSpec> {
   /** Absent for version 1. */
   readonly hardwareVersion?: number
+  /** Its VMInstance, with the manifest. */
+  readonly instance?: KubernetesObject | undefined
   readonly addresses: readonly Pick<VirtualMachineInterface, 'macAddress' | 'ipAddresses'>[]
   readonly networks: readonly SavedObject<NetworkSpec>[]
   readonly routers: readonly SavedObject<RouterSpec>[]
@@ -69,6 +72,7 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
     ...toSavedObject(vm),
     ...(floatingIps.length > 0 && { floatingIps }),
     ...(vm.hardwareVersion && { hardwareVersion: vm.hardwareVersion }),
+    ...(vm.meta.kubernetes?.manifest && { instance: vm.meta.kubernetes }),
     addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({
       macAddress,
       ipAddresses,

@@ -1,0 +1,90 @@
+/**
+ * Keeps a KubeVirt guest the only writer of its disk on this node. Kubernetes publishes a volume to
+ * any number of pods on a node, and QEMU's locks do not reach from one pod to another.
+ */
+import { hash } from 'node:crypto'
+import { mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
+import { findExclusiveWriter, ifExists, readOwnMounts } from '../pools/index.ts'
+
+/** What is recorded of a read-only publication. No pod can have this name. */
+const READER = '(read-only)'
+/** Stands for a pod that got the device from an agent that kept no records. */
+const UNKNOWN = ''
+
+/** The pods that have a block volume. */
+export interface BlockWriters {
+  /** Records a publication at `target`. FAILED_PRECONDITION if the pod would be a second writer. */
+  admit(device: string, target: string, pod: string, isReadOnly: boolean): Promise<void>
+  forget(target: string): Promise<void>
+}
+
+/** The records in `directory` outlive the agent, and count only while their mounts exist. */
+export function createBlockWriters(directory: string): BlockWriters {
+  const recordOf = (target: string): string => join(directory, hash('sha256', target))
+
+  /** The kubelet keeps all targets of a volume in one directory. */
+  async function otherWriters(device: string, target: string): Promise<readonly string[]> {
+    const { rdev } = await stat(device)
+    const pods: string[] = []
+
+    for (const { mountPoint } of await readOwnMounts()) {
+      if (dirname(mountPoint) !== dirname(target)) continue
+      if ((await ifExists(stat(mountPoint)))?.rdev !== rdev) continue
+      pods.push((await ifExists(readFile(recordOf(mountPoint), 'utf8'))) ?? UNKNOWN)
+    }
+
+    return pods.filter((pod) => pod !== READER)
+  }
+
+  return {
+    async admit(device, target, pod, isReadOnly) {
+      if (!isReadOnly) await requireSoleWriter(device, pod, await otherWriters(device, target))
+
+      await mkdir(directory, { recursive: true })
+      await writeFile(recordOf(target), isReadOnly ? READER : pod)
+    },
+    forget: (target) => rm(recordOf(target), { force: true }),
+  }
+}
+
+/** FAILED_PRECONDITION while a guest has the device open as its only writer. */
+export async function requireNoGuest(device: string): Promise<void> {
+  const pid = await findExclusiveWriter(device)
+  if (pid === undefined) return
+
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `a VM on this node still writes to the volume (QEMU process ${pid})`,
+  )
+}
+
+async function requireSoleWriter(
+  device: string,
+  pod: string,
+  others: readonly string[],
+): Promise<void> {
+  // KubeVirt replaces the pod that holds a guest's hotplugged disks, and starts the new one first.
+  // Without an old one, the guest that has the disk open is a different, force-deleted guest.
+  const isHandover =
+    isHotplugPod(pod) && others.some((other) => other === UNKNOWN || isHotplugPod(other))
+  if (!isHandover) await requireNoGuest(device)
+
+  // Guests can share a CD-ROM or a shareable disk, and ordinary pods can share any volume.
+  const rival = others.find((other) => other !== UNKNOWN && isGuestPod(other) !== isGuestPod(pod))
+  if (rival) {
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `pod ${rival} can still write to the volume, and a VM does not share its disk with a pod`,
+    )
+  }
+}
+
+function isHotplugPod(name: string): boolean {
+  return name.startsWith('hp-volume-')
+}
+
+function isGuestPod(name: string): boolean {
+  return name.startsWith('virt-launcher-') || isHotplugPod(name)
+}
