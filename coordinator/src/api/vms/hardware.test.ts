@@ -232,6 +232,21 @@ it('warns once about a relayed migration, and gives the reason in its result', a
   expect(messages('VirtualMachineMoveSucceeded')).toEqual([`moved ${route}`])
 })
 
+it.each([
+  ['emulated, which is slow: its node offers no KVM', true],
+  ['pending changes take effect at the next start', true],
+  ['the guest has suspended itself', false],
+  ['paused by an I/O error', false],
+])('continues a new migration after the report "%s": %s', async (message, continues) => {
+  await create('web', { cpuModel: 'baseline' }, {})
+  await reportRunning('web', {})
+  await cluster.ask('MoveVirtualMachine', { name: 'web' })
+
+  await reportRunning('web', {}, message)
+
+  expect(vm('web').status.targetNode !== '').toBe(continues)
+})
+
 it('gives a UEFI VM a firmware volume, also if its predecessor has left one', async () => {
   const uefi = { firmware: 'FIRMWARE_UEFI' }
   await create('web', uefi, withDisk({}))

@@ -2,11 +2,15 @@
 import type { EngineReport, VirtualMachine } from '@keelson/shared/model'
 import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { LIBVIRT } from './libvirt.ts'
 import { liveMigrationTarget } from './migratability.ts'
 import { asMigrated, endMigration } from './migration.ts'
 import { relayRemark } from './migration-relay.ts'
 import { hasGuest } from './phase.ts'
 import { placeRunningVm, withPlacement } from './place.ts'
+
+/** The states of a Running guest in which its agent does not start to migrate it. */
+const CANNOT_DEPART = /(^|: )paused |has suspended itself/
 
 /**
  * Updates a migration from the engine's latest report. A guest that has stopped meanwhile starts on
@@ -45,15 +49,19 @@ function wasLive(state: StateView, { meta }: VirtualMachine): boolean {
 function whyFailed(
   state: StateView,
   { status }: VirtualMachine,
-  { message, node, phase }: EngineReport,
+  { message, name, node, phase }: EngineReport,
   before: EngineReport | undefined,
 ): string | undefined {
   if (phase === 'Failed') return message || 'its guest has shut down'
   if (phase !== 'Running') return undefined
   if (node !== status.node) return isOnline(state, node) ? `it runs on ${node}` : undefined
-  // What was said before the move began is not about the move.
-  const isNew = before?.phase === 'Migrating' || before?.message !== message
-  return isNew && message !== '' ? message : undefined
+  if (before?.phase === 'Migrating') return message || undefined
+
+  // An agent can send a remark before it has seen the migration. It names one that has failed.
+  if (name === LIBVIRT && !CANNOT_DEPART.test(message)) return undefined
+
+  // What was said before the migration began is not about the migration.
+  return before?.message === message ? undefined : message || undefined
 }
 
 /** The VM on its new node. */
