@@ -55,6 +55,7 @@ async function wait(
       signal: stop.signal,
       progress: {
         show: (text) => told.push(`show ${text}`),
+        plan: (text) => told.push(`plan ${text}`),
         warn: (text) => told.push(`warn ${text}`),
         note: (text) => told.push(`note ${text}`),
         clear: () => told.push('clear'),

@@ -10,6 +10,8 @@ export interface Progress {
   note(text: string): void
   /** The same for what asks for attention. */
   warn(text: string): void
+  /** Prints a plan for the operator to confirm. Lines that repeat for several nodes are kept. */
+  plan(text: string): void
   /** Takes the changing line away. */
   clear(): void
 }
@@ -39,6 +41,12 @@ export function createProgress(stream: TextStream, paint: Paint, quiet: boolean)
     },
     note: (text) => tell(text, ''),
     warn: (text) => tell(text, `${paint('warning:', 'warning')} `),
+    plan(text) {
+      if (quiet) return
+
+      clear()
+      for (const line of text.trimEnd().split('\n')) stream.write(`${printable(line)}\n`)
+    },
     clear,
   }
 }

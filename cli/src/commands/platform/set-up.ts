@@ -82,8 +82,7 @@ export async function setUpPlatform(
   refuseFailures(problems)
   if (dryRun) return
 
-  for (const line of describePlatform(plan, servers, problems, noPaint).trimEnd().split('\n'))
-    session.progress.note(line)
+  session.progress.plan(describePlatform(plan, servers, problems, noPaint))
   await requireConsent(session, 'Apply this plan?', options.yes)
 
   const downloads = await fetchDownloads(session, plan.sources)

@@ -52,8 +52,7 @@ export async function rollOut(
   )
   if (dryRun) return session.print(surveyView(nodes, 'planned'))
   if (changing.length > 0 || rebootMembers) {
-    for (const line of renderTable(planColumns, nodes, plainTable).trimEnd().split('\n'))
-      progress.note(line)
+    progress.plan(renderTable(planColumns, nodes, plainTable))
     await requireConsent(session, 'Apply this plan, rebooting one node at a time?', yes)
   }
   for (const { address, change } of changing) {

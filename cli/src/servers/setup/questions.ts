@@ -55,8 +55,7 @@ export async function confirmPlan(
   answers: ServerAnswers,
   yes: boolean,
 ): Promise<void> {
-  for (const line of describePlan(plan, report.problems, noPaint).trimEnd().split('\n'))
-    session.progress.note(line)
+  session.progress.plan(describePlan(plan, report.problems, noPaint))
   const { length } = plan.servers.flatMap((server) =>
     server.survey.record ? [] : server.plan.disks,
   )
