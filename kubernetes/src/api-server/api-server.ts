@@ -4,7 +4,14 @@ import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Rng } from '@keelson/shared/runtime'
 import type { MirrorStep } from '../mirror/index.ts'
 import type { Connection } from './connection.ts'
-import { collectionPath, type KubeObject, keyOf, type ObjectKind, pathOfKey } from './objects.ts'
+import {
+  collectionPath,
+  groupPath,
+  type KubeObject,
+  keyOf,
+  type ObjectKind,
+  pathOfKey,
+} from './objects.ts'
 
 /** By this name the API server knows which fields of an object are ours. */
 const MANAGER = 'keelson'
@@ -189,7 +196,7 @@ export function createApiServer(
       await ifFound(ask({ method: 'DELETE', path: pathOfKey(kind, keyOf(seen)), body }))
     },
     async kindsIn(apiVersion) {
-      const found = (await ifFound(ask({ path: `/apis/${apiVersion}` }))) as Discovered | undefined
+      const found = (await ifFound(ask({ path: groupPath(apiVersion) }))) as Discovered | undefined
       return (found?.resources ?? [])
         .filter(({ verbs }) => verbs.includes('list'))
         .map(({ kind, name, namespaced }) => ({ apiVersion, kind, namespaced, plural: name }))

@@ -98,11 +98,15 @@ export function keyOf({ metadata: { name, namespace } }: KubeObject): string {
   return namespace === undefined ? name : `${namespace}/${name}`
 }
 
+/** Path of an API group's version. The core group has its own prefix. */
+export function groupPath(apiVersion: string): string {
+  return apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`
+}
+
 /** Path of all objects of a kind, or of those in a namespace. */
 export function collectionPath({ apiVersion, plural }: ObjectKind, namespace?: string): string {
-  const group = apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`
   const place = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`
-  return `${group}${place}/${plural}`
+  return `${groupPath(apiVersion)}${place}/${plural}`
 }
 
 /** Path of one object. */
