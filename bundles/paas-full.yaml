@@ -8,6 +8,14 @@ settings:
     description: Registry with Keelson's images and chart, such as registry.example/keelson. Installs Keelson.
     default: ""
     pattern: (https?://|oci://)?[A-Za-z0-9.-]+(:[0-9]+)?(/[a-z0-9._-]+)*
+  keelson-addresses:
+    description: Node addresses at which clients reach Keelson's API, on port 30443.
+    default: ""
+    pattern: "[A-Za-z0-9.:-]+(,[A-Za-z0-9.:-]+)*"
+  keelson-openvswitch:
+    description: Run Open vSwitch for Keelson's bridges. Leave it off with Kube-OVN, which has its own.
+    default: "false"
+    pattern: (true|false)
   default-storage-class:
     description: Keelson StorageClass that becomes the default if the cluster has none.
     default: replicated
@@ -596,6 +604,10 @@ components:
         registry: >-
           ${settings["keelson-registry"].contains("://")
           ? settings["keelson-registry"].split("://")[1] : settings["keelson-registry"]}
+      $if settings["keelson-addresses"] != "":
+        coordinator: { addresses: '${settings["keelson-addresses"].split(",")}' }
+      $if settings["keelson-openvswitch"] == "true" && !("kubeovn" in chosen):
+        agent: { openvswitch: true }
       settings:
         rootHost: ${settings["root-host"]}
         clusterDomain: ${settings["cluster-domain"]}

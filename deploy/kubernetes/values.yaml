@@ -12,12 +12,16 @@ coordinator:
   # The 1, 3 or 5 nodes that store the cluster state, by their label kubernetes.io/hostname. Default: three
   # nodes, control plane first, or one in a smaller cluster. It cannot change after installation.
   nodes: []
+  # Node addresses or DNS names at which clients outside Kubernetes reach the API, on node port 30443.
+  addresses: []
   extraArgs: []
 
 agent:
   kubeletDir: /var/lib/kubelet
   # Directories for backup targets, such as /mnt/backups. Every node must mount the same share there.
   backupDirs: []
+  # Runs Open vSwitch on each node, for Keelson's bridges. Leave it off if the nodes or Kube-OVN run one.
+  openvswitch: false
   extraArgs: []
 
 layer:

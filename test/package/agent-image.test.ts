@@ -8,13 +8,7 @@ const ESSENTIAL = ['coreutils', 'gzip', 'util-linux']
 /** For the features that the Talos page lists as unavailable. */
 const OMITTED = {
   'libvirt VMs': ['libvirt-clients', 'swtpm-tools'],
-  'Keelson networks': [
-    'bird2',
-    'openvswitch-common',
-    'openvswitch-switch',
-    'ovn-central',
-    'ovn-host',
-  ],
+  'Keelson networks': ['bird2', 'ovn-central', 'ovn-host'],
   LLDP: ['lldpd'],
   'Power fencing': ['fence-agents'],
   'Self-fencing without the agent': ['systemd'],

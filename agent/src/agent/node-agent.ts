@@ -219,6 +219,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     }),
     itemDrivers: realDrivers({
       node,
+      isTalos: isOnTalos,
       sysroot,
       servers: knownServers,
       runner,

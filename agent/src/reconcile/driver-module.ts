@@ -8,6 +8,7 @@ import type { CreateDriver } from './driver.ts'
 /** What drivers can use on a real node. */
 export interface NodeDriverDeps {
   readonly node: string
+  readonly isTalos?: boolean
   /** UUID of the cluster that sent the desired state; empty for none. */
   readonly clusterId: () => string
   /** Whether DRBD and overlay traffic must go through WireGuard. */

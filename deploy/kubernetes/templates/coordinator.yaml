@@ -11,6 +11,10 @@
     {{- $_ = set $pod "serviceAccountName" "keelson-bootstrap" -}}
     {{- $_ = set $pod "containers" (append $pod.containers $bootstrap.container) -}}
     {{- $_ = set $pod "volumes" (append $pod.volumes $bootstrap.volume) -}}
+    {{- $coordinator := index $pod.containers 1 -}}
+    {{- range $.Values.coordinator.addresses -}}
+      {{- $_ = set $coordinator "args" (append $coordinator.args (print "--advertise=" .)) -}}
+    {{- end -}}
   {{- end -}}
   {{- if $.Values.monitoring -}}
     {{- include "keelson.serveMetrics" . -}}

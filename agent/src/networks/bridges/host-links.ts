@@ -32,6 +32,8 @@ export interface NodeLinks {
   readonly routes: readonly Route[]
   /** IP addresses of the coordinators whose names could be looked up. */
   readonly coordinators: readonly string[]
+  /** Talos serves its API on every address, so `addresses` then has the autoconfigured ones too. */
+  readonly isTalos?: boolean
 }
 
 /** Sources of information about a node's links. */
@@ -45,11 +47,12 @@ export interface LinkSources {
   /** "host:port" of the coordinators. */
   readonly servers: readonly string[]
   readonly clock: Clock
+  readonly isTalos?: boolean
 }
 
 /** Throws UNAVAILABLE if the kernel cannot be queried, because no change could then be checked. */
 export async function readNodeLinks(sources: LinkSources): Promise<NodeLinks> {
-  const { clock, links, runner, servers, tables } = sources
+  const { clock, isTalos = false, links, runner, servers, tables } = sources
   const table = (name: string) => readFile(join(tables, name), 'utf8')
   try {
     const names = await readdir(links)
@@ -61,7 +64,8 @@ export async function readNodeLinks(sources: LinkSources): Promise<NodeLinks> {
       names,
       lower: new Map(known.map(([name, { lower }]) => [name, lower])),
       master: new Map(known.flatMap(([name, { master }]) => (master ? [[name, master]] : []))),
-      addresses: await readAddresses(runner),
+      ...(isTalos && { isTalos }),
+      addresses: await readAddresses(runner, { withAutoconfigured: isTalos }),
       routes: [...readRoutes4(await table('route')), ...readRoutes6(routes6)],
       coordinators: (await resolveCoordinators(servers, clock)).map(({ address }) => address),
     }
@@ -93,18 +97,20 @@ interface ShownLink {
 }
 
 /**
- * Addresses by name of the link. IPv6 addresses that a router announces are left out: every link
- * that is up gets some.
+ * Addresses by name of the link. IPv6 addresses that a router announces are left out by default:
+ * every link that is up gets some.
  */
 export async function readAddresses(
   runner: CommandRunner,
+  { withAutoconfigured = false } = {},
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const shown = await runner.run({ file: 'ip', args: ['-json', 'address'], timeoutMs: 10_000 })
   const links = JSON.parse(shown.stdout) as readonly ShownLink[]
   return new Map(
     links.map(({ addr_info, ifname }) => {
       const kept = addr_info.filter(
-        ({ dynamic, family, scope }) => scope === 'global' && !(dynamic && family === 'inet6'),
+        ({ dynamic, family, scope }) =>
+          scope === 'global' && (withAutoconfigured || !(dynamic && family === 'inet6')),
       )
       return [ifname, kept.map(({ local }) => local)]
     }),

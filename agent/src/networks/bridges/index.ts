@@ -20,19 +20,22 @@ const TRIAL_MS = 60_000
 const OVSDB_SOCKET = 'run/openvswitch/db.sock'
 
 /** Without a data directory, the driver neither starts nor rolls back a trial. */
-type BridgeNode = Pick<NodeDriverDeps, 'clusterId' | 'runner' | 'servers' | 'sysroot'> & {
+type BridgeNode = Pick<
+  NodeDriverDeps,
+  'clusterId' | 'isTalos' | 'runner' | 'servers' | 'sysroot'
+> & {
   readonly dataDirectory?: string
 }
 
 /** Connects to the Open vSwitch of a real node. */
 export function openBridgeDriver(
-  { clusterId, dataDirectory, runner, servers, sysroot }: BridgeNode,
+  { clusterId, dataDirectory, isTalos = false, runner, servers, sysroot }: BridgeNode,
   { clock, rng, wake }: Pick<DriverContext, 'clock' | 'rng' | 'wake'>,
 ): ItemDriver<'bridge', BridgeStep> {
   const parts = { clock, clusterId, rng, runner }
   const links = join(sysroot, 'sys/class/net')
   const tables = join(sysroot, 'proc/net')
-  const readLinks = () => readNodeLinks({ ...parts, links, tables, servers: servers() })
+  const readLinks = () => readNodeLinks({ ...parts, isTalos, links, tables, servers: servers() })
   const socket = join(sysroot, OVSDB_SOCKET)
   const trial = dataDirectory !== undefined && {
     path: join(dataDirectory, 'bridge-trial.json'),

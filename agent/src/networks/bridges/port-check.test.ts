@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { NodeLinks } from './host-links.ts'
-import { checkStep } from './port-check.ts'
+import { checkStep, findManagementPort } from './port-check.ts'
 import { linkRow, portRow } from './rows-fixture.ts'
 import type { SwitchBridge } from './switch.ts'
 
@@ -122,5 +122,24 @@ describe('a bridge that the host itself uses', () => {
     expect(refusal({ ...links, lower }, 'eth3', [ours])).toBe(
       `port eth3 ${leads('192.0.2.1', 'br-lan → eth2 → eth3')}`,
     )
+  })
+})
+
+describe('on Talos', () => {
+  it('refuses a link below an address, even without a route to a coordinator', () => {
+    const links = { coordinators: ['10.244.0.5'], routes: [way('10.244.0.0', 16, 'ovn0')] }
+
+    expect(refusal(links, 'bond0')).toBeUndefined()
+    expect(refusal({ ...links, isTalos: true }, 'bond0')).toMatch('the Talos API at 192.0.2.7')
+    expect(refusal({ ...links, isTalos: true }, 'eth2')).toBeUndefined()
+  })
+
+  it('neither offers nor starts a trial', () => {
+    const spec = { name: 'br-new', ports: [{ name: 'br0', links: ['br0'] }], datapath } as const
+    const step = { type: 'Make', uid: 'u1', spec } as const
+
+    expect(findManagementPort(step, node, [])).toBeDefined()
+    expect(findManagementPort(step, { ...node, isTalos: true }, [])).toBeUndefined()
+    expect(refusal({ isTalos: true }, 'br0')).not.toMatch('--trial')
   })
 })

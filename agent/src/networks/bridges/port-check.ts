@@ -59,6 +59,9 @@ export function findManagementPort(
   links: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): ManagementPort | undefined {
+  // Talos would move the addresses back, and has no shell from which to repair its network.
+  if (links.isTalos) return undefined
+
   const ports = step.type === 'Make' ? step.spec.ports : step.type === 'Change' ? step.set : []
   for (const port of ports) {
     const link = port.links.find((one) => isWay(one, links) && !ownerOf(one, links, bridges))
@@ -126,6 +129,10 @@ function whyNoLink(
 ): string | undefined {
   const owner = ownerOf(link, links, bridges)
   if (owner !== undefined) return `port ${link} is in ${owner}`
+
+  const talos = whyTalosNeeds(link, links, bridges)
+  if (talos !== undefined) return talos
+
   const way = whyNeeded(link, links, bridges)
   if (way !== undefined && isWay(link, links)) {
     const moved = links.addresses.get(link)?.join(', ')
@@ -135,6 +142,25 @@ function whyNoLink(
   // VLANs on it get their packets before the bridge does.
   const [address] = links.addresses.get(link) ?? []
   return address && `port ${link} is in use: ${address} would become unreachable`
+}
+
+/** The coordinators are pods there, so the route to them does not show the management link. */
+function whyTalosNeeds(
+  link: string,
+  links: NodeLinks,
+  bridges: readonly SwitchBridge[],
+): string | undefined {
+  if (!links.isTalos) return undefined
+
+  for (const [user, path] of pathsUp(link, links, bridges)) {
+    const [address] = links.addresses.get(user) ?? []
+    if (address === undefined) continue
+
+    const remedy = 'use a spare interface that has "ignore: true" in the machine configuration'
+    return `port ${link} carries the Talos API at ${address} (${path}); ${remedy}`
+  }
+
+  return undefined
 }
 
 /**
