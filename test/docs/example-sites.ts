@@ -17,6 +17,7 @@ export const SITE_TESTS = {
   launcher: 'test/docs/examples.test.ts',
   servers: 'test/docs/servers/examples.test.ts',
   talos: 'test/talos/examples.test.ts',
+  'talos-init': 'test/talos/init/init.test.ts',
   kubernetes: 'test/kubernetes/adopt.test.ts',
   apps: 'test/kubernetes/app-service.test.ts',
 } as const
@@ -27,6 +28,7 @@ export type Site = keyof typeof SITE_TESTS
 /** Goes by a command's flags where it can, so that a new command finds its site. */
 export function siteOf({ path, values, verb }: ParsedCommand): Site {
   if (path === 'vm import') return String(values.from).endsWith('.ova') ? 'cluster' : 'hypervisor'
+  if (path === 'talos init') return 'talos-init'
   if (path === 'vm ssh') return 'guest'
   if (/^app (create|credentials show|delete|list|show|update|wait)$/.test(path)) return 'apps'
 

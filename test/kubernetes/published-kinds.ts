@@ -82,7 +82,7 @@ export function schemalessDefinition(
   openAPIV3Schema: object = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
 ) {
   const [group = '', version] = apiVersion.split('/')
-  const plural = `${kind.toLowerCase()}${kind.endsWith('s') ? 'es' : 's'}`
+  const plural = `${kind.toLowerCase().replace(/ry$/, 'rie')}${kind.endsWith('s') ? 'es' : 's'}`
   const annotations = { 'api-approved.kubernetes.io': 'unapproved, for tests' }
   const versions = [{ name: version, served: true, storage: true, schema: { openAPIV3Schema } }]
   return {

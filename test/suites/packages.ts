@@ -26,6 +26,7 @@ const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
 const PODS = ['test/kubernetes/node']
 const TENANT_CLUSTER = 'test/kubernetes/operators/tenant-cluster'
 const DKMS = 'test/lab/scenarios/dkms'
+const TALOS_INIT = 'test/talos/init'
 const TALOS_GUEST = 'test/talos/guest'
 
 const COMMON_TOOLS: readonly Tool[] = [
@@ -128,6 +129,9 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['iptables', 'iptables', PODS],
   ['mmdebstrap', 'mmdebstrap', [...PODS, 'test/lab/containers', 'test/lab/uml']],
   ['openssl', 'openssl', [...PODS, 'test/lab/scenarios/talos-etcd']],
+  ['busybox', 'busybox-static', [TALOS_INIT]],
+  ['docker-registry', 'docker-registry', [TALOS_INIT]],
+  ['skopeo', 'skopeo', [TALOS_INIT]],
   ['amqp-get', 'amqp-tools', ['test/kubernetes/operators']],
   ['kcat', 'kcat', ['test/kubernetes/operators']],
   ['mariadb', 'mariadb-client-core', ['test/kubernetes/operators']],

@@ -36,6 +36,7 @@ const FIELDS: Readonly<Record<string, string>> = {
     'mode xmitHashPolicy lacpRate arpValidate arpAllTargets primaryReselect failOverMac adSelect ' +
     'miimon updelay downdelay minLinks lpInterval packetsPerSlave numPeerNotif',
   'Versions.runtime.talos.dev': 'name version',
+  'PlatformMetadatas.talos.dev': 'platform',
   'BootIDs.runtime.talos.dev': 'bootID',
   'LoadedKernelModules.runtime.talos.dev': 'size referenceCount dependencies state address',
   'SecurityStates.talos.dev':

@@ -29,6 +29,10 @@ export interface FakeNode extends FakeImage {
   stagedConfig: string | undefined
   /** Recorded resources, and a root with /proc/cpuinfo and /proc/meminfo. */
   hardware?: { readonly resources: readonly Resource[]; readonly sysroot: string }
+  /** Whether etcd waits for a bootstrap. */
+  isEtcdWaiting?: boolean
+  /** Further resources, such as disks. */
+  resources?: readonly Resource[]
   /** Runs during a reboot, and returns the new boot ID. */
   powerCycle(): Promise<string>
 }
@@ -57,7 +61,7 @@ export function resourcesOf(node: FakeNode): readonly Resource[] {
   if (node.hardware) return node.hardware.resources
   const { hostname, isEtcdHealthy, schematic, stage } = node
   const etcd = {
-    running: true,
+    running: !node.isEtcdWaiting,
     healthy: isEtcdHealthy === true,
     unknown: isEtcdHealthy === undefined,
   }
@@ -68,6 +72,7 @@ export function resourcesOf(node: FakeNode): readonly Resource[] {
     ...(node.extensions.length > 0 ? [{ name: 'modules.dep' }] : []),
   ]
   return [
+    ...(node.resources ?? []),
     resource('HostnameStatuses.net.talos.dev', 'hostname', { hostname }, 'network'),
     resource('SecurityStates.talos.dev', 'securitystate', { secureBoot: false }),
     resource('MachineStatuses.runtime.talos.dev', 'machine', { stage, status: { ready } }),
@@ -78,6 +83,7 @@ export function resourcesOf(node: FakeNode): readonly Resource[] {
   ]
 }
 
-function resource(type: string, id: string, spec: object, namespace = 'runtime'): Resource {
+/** Makes a resource. */
+export function resource(type: string, id: string, spec: object, namespace = 'runtime'): Resource {
   return { metadata: { namespace, type, id }, spec }
 }

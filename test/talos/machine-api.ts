@@ -86,7 +86,7 @@ export async function startFakeTalos(nodes: readonly FakeNode[]): Promise<FakeTa
 type Call = ServerWritableStream<never, unknown>
 
 /** Passes each call to the node that its metadata names. */
-function proxied(
+export function proxied(
   state: FakeTalosState,
   methods: Record<string, FakeMethod>,
 ): UntypedServiceImplementation {

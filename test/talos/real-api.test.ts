@@ -2,8 +2,10 @@
  * The `talos` commands against Talos' own machined and apid in a guest. With UPDATE_GOLDEN=1, it
  * records the answers that the fake API is tested against.
  */
-import { readFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { copyFile, readFile } from 'node:fs/promises'
 import { systemClock } from '@keelson/shared/runtime'
+import { freePort } from '@keelson/shared/testing'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { announcesShutdown } from '../../agent/src/agent/talos-shutdown.ts'
 import { readMachine } from '../../cli/src/talos/index.ts'
@@ -11,6 +13,7 @@ import { lacksParts } from '../kubernetes/operators/supplied-parts.ts'
 import { installTools } from '../suites/packages.ts'
 import { GUEST_ADDRESS, INSTALLER } from './guest/config.ts'
 import { startTalosGuest, TALOS_PARTS, type TalosGuest } from './guest/node.ts'
+import { startInitTools } from './init/tools.ts'
 import { diskUsages, onNode, probeApi } from './probes.ts'
 import { readRecordedAnswers, recordAnswers, recordResources } from './recording.ts'
 import { createWorkstation, type Workstation } from './workstation.ts'
@@ -21,6 +24,7 @@ const APPLY = 'talos apply --kind LVM_THIN --bundle paas-full --yes'
 const stack = new AsyncDisposableStack()
 let guest: TalosGuest
 let keelson: Workstation
+let init: string
 
 const read = (name: string): Promise<string> => readFile(keelson.path(name), 'utf8')
 const readBootId = (): Promise<string> => guest.talosctl('read /proc/sys/kernel/random/boot_id')
@@ -36,23 +40,46 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     installTools(['test/talos/guest'])
     keelson = stack.use(await createWorkstation('', systemClock))
     guest = stack.use(await startTalosGuest(keelson.path('')))
-    await vi.waitFor(
-      async () => expect(await guest.readConsole()).toContain('etcd is waiting to join'),
-      POLLING,
-    )
-    await vi.waitFor(() => guest.talosctl('bootstrap'), POLLING)
-    const talosconfig = await read('talosconfig')
-    const running = { stage: 'running', isReady: true, isEtcdHealthy: true }
-    await vi.waitFor(
-      async () => expect(await onNode(talosconfig, readMachine)).toMatchObject(running),
-      POLLING,
-    )
+    const { registry } = stack.use(await startInitTools(keelson.path('')))
+
+    // The guest runs no Kubernetes, so nothing listens at its endpoint.
+    init =
+      `talos init ${guest.endpoint} --registry http://${registry} --domain example.org --yes ` +
+      `--bundle distro-hosted --patch offline.yaml --endpoint https://127.0.0.1:${await freePort()}`
+    await vi.waitFor(() => keelson.ok(`${init} --dry-run`), POLLING)
   })
   afterEach(async ({ task }) => {
     if (task.result?.state === 'fail')
       process.stderr.write((await guest.readConsole()).slice(-8_000))
   })
   afterAll(() => stack.disposeAsync())
+
+  it.each([
+    ['--system-disk /dev/vdb', 'Talos is already on /dev/vda'],
+    ['--pool-disk /dev/vda', 'cannot be both the system disk and a pool disk'],
+  ])('stays in maintenance mode after talos init %s', async (flags, message) => {
+    expect((await keelson.run(`${init} ${flags}`)).stderr).toContain(message)
+  })
+
+  it('is configured and bootstrapped by talos init, which can be repeated', async () => {
+    const first = keelson.run(init)
+    await expect.poll(() => existsSync(keelson.path('talos/talos/kubeconfig')), POLLING).toBe(true)
+    keelson.interrupt()
+    await first
+
+    const { stderr } = await keelson.run(`${init} --timeout 30s`)
+    expect(stderr).toMatch(/already configured.*waiting for the nodes to register/s)
+    expect(stderr).not.toContain('bootstrapping')
+    expect(await read('talos/talos/kubeconfig')).toMatch(/^apiVersion: v1\n.*admin@talos\n$/s)
+
+    await copyFile(keelson.path('talos/talos/talosconfig'), keelson.path('talosconfig'))
+    await guest.talosctl(`config node ${GUEST_ADDRESS}`)
+    await expect
+      .poll(async () => onNode(await read('talosconfig'), readMachine), POLLING)
+      .toMatchObject({ stage: 'running', isReady: true, isEtcdHealthy: true })
+    expect(await guest.talosctl('read /etc/lvm/lvm.conf')).toContain('global_filter')
+    expect(await guest.talosctl('read /proc/modules')).toContain('openvswitch')
+  })
 
   it('answers each role as recorded', async () => {
     const answers = await probeApi(login)
@@ -84,7 +111,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
   it('boots with the settings of talos apply, which changes nothing when repeated', async () => {
     const bootId = await readBootId()
     await keelson.ok(`${APPLY} --no-reboot`)
-    expect(await guest.talosctl('read /etc/lvm/lvm.conf')).not.toContain('global_filter')
+    expect(await guest.talosctl('read /etc/cri/conf.d/cri.toml')).not.toContain('device_ownership')
     expect(await keelson.ok(`${APPLY} --dry-run`)).toContain('staged configuration')
     await keelson.ok(APPLY)
     expect(await readBootId()).not.toBe(bootId)

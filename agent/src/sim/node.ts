@@ -216,7 +216,7 @@ async function switchOn(
       percent: options.writtenPercent,
       isFilled: () => troubles.has('fill'),
     }),
-    abilities: { poolKinds: new Set(['FILE', 'FILE_THIN']), replication: true },
+    abilities: { poolKinds: new Set(['FILE', 'FILE_THIN', 'LVM_THIN']), replication: true },
     disks: simulateDiskTools(inventory, createDiskTaskStore(join(directory, 'disk-tasks'), clock)),
     itemDrivers: options.itemDrivers ?? simulatedDrivers({ node: name, links: linksOf(inventory) }),
     consoles:

@@ -70,9 +70,9 @@ Flags of run:
   --log-level LEVEL       trace, debug, info, warn, error (default info)
   --log-pretty            readable lines instead of JSON
 
-A simulated node accepts FILE and FILE_THIN pools under any path; what is in them exists in the
-simulation only. Everything is kept in DIR (unless ephemeral), so the nodes are the same after a
-restart.
+A simulated node accepts FILE and FILE_THIN pools under any path, and LVM_THIN pools on its disks;
+what is in them exists in the simulation only. Everything is kept in DIR (unless ephemeral), so the
+nodes are the same after a restart.
 `
 
 function commandsOfTroubles(): string {

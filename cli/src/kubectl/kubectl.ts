@@ -35,7 +35,8 @@ export function createKubectl(
   const call = async (file: string, args: readonly string[]) => {
     const { stdout } = await runner.run({
       file,
-      args: [...args, '--kubeconfig', kubeconfig],
+      // First, because the words after `--` in `kubectl exec` belong to the pod's command.
+      args: ['--kubeconfig', kubeconfig, ...args],
       signal,
       // Programs that sign people in keep their tokens there.
       env: { HOME: homeDirectory },

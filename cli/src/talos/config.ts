@@ -86,7 +86,8 @@ function parsed(text: string): unknown {
   }
 }
 
-function withPort(address: string): string {
+/** Adds the default port to an address without one. */
+export function withPort(address: string): string {
   if (/^\[.*\]:\d+$/.test(address) || /^[^:]+:\d+$/.test(address)) return address
   return address.includes(':') && !address.startsWith('[')
     ? `[${address}]:${PORT}`

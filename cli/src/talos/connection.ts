@@ -1,10 +1,12 @@
 /** A connection to the API of one Talos node. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
+  type Channel,
   callStream,
   callUnary,
   createCertificateSource,
   createChannel,
+  createUnverifiedChannel,
   type StreamMethod,
   type UnaryMethod,
 } from '@keelson/shared/grpc'
@@ -52,8 +54,25 @@ export async function withTalos<T>(
   const certificates = createCertificateSource(authorityPem, identity)
   const channel = createChannel({ servers: endpoints, certificates, keepalive: KEEPALIVE })
   const options = { ...limits, ...(node !== undefined && { metadata: { node } }) }
+  return withChannel(channel, options, act)
+}
+
+/** The same for a node in maintenance mode, whose certificate is self-signed. */
+export function withMaintenanceApi<T>(
+  endpoint: string,
+  limits: TalosQueryOptions,
+  act: (talos: TalosConnection) => Promise<T>,
+): Promise<T> {
+  return withChannel(createUnverifiedChannel(endpoint, { keepalive: KEEPALIVE }), limits, act)
+}
+
+async function withChannel<T>(
+  channel: Channel,
+  options: TalosQueryOptions,
+  act: (talos: TalosConnection) => Promise<T>,
+): Promise<T> {
   const talos: TalosConnection = {
-    call: (method, request, timeoutMs = limits.timeoutMs) =>
+    call: (method, request, timeoutMs = options.timeoutMs) =>
       callUnary(channel, method, request, { ...options, timeoutMs }).catch(explainFailure),
     collect: (method, request) =>
       toArray(callStream(channel, method, request, options)).catch(explainFailure),

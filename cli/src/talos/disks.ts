@@ -44,7 +44,7 @@ interface TalosDisk extends DiskIdentifiers {
 }
 
 /** Section "disks". */
-export function diskFacts({ list, gap }: TalosView): DiskFacts {
+export function diskFacts({ list, gap }: Pick<TalosView, 'gap' | 'list'>): DiskFacts {
   const volumes = list('volumes')
   const [system] = list('systemDisk')
   const systemDisk = system && textOf(system.spec, 'diskID')

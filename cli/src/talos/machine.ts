@@ -36,11 +36,28 @@ const VIRTUAL_EXTENSIONS = ['schematic', 'modules.dep']
 
 /** Needs os:reader. Throws INVALID_ARGUMENT for an unsupported version. */
 export async function readMachine(talos: TalosConnection): Promise<TalosMachine> {
+  const [answer] = (await talos.call(MachineServiceService.version, {})).messages
+  return readResources(talos, answer?.version?.tag ?? '', answer?.platform?.name)
+}
+
+/** The same in maintenance mode, in which the API has no method for the version. */
+export async function readUnconfiguredMachine(talos: TalosConnection): Promise<TalosMachine> {
+  const [version] = await talos.list('runtime', 'Versions.runtime.talos.dev')
+  const [platform] = await talos.list('runtime', 'PlatformMetadatas.talos.dev')
+
+  const tag = textOf(version?.spec ?? {}, 'version') ?? ''
+  return readResources(talos, tag, textOf(platform?.spec ?? {}, 'platform'))
+}
+
+async function readResources(
+  talos: TalosConnection,
+  tag: string,
+  platform: string | undefined,
+): Promise<TalosMachine> {
   async function first(type: string, namespace = 'runtime'): Promise<Spec> {
     return (await talos.list(namespace, type))[0]?.spec ?? {}
   }
-  const { messages } = await talos.call(MachineServiceService.version, {})
-  const version = parseTalosVersion(messages[0]?.version?.tag ?? '')
+  const version = parseTalosVersion(tag)
   const [hostname, security, status, extensions, isEtcdHealthy] = await Promise.all([
     first('HostnameStatuses.net.talos.dev', 'network'),
     first('SecurityStates.talos.dev'),
@@ -55,7 +72,7 @@ export async function readMachine(talos: TalosConnection): Promise<TalosMachine>
   return {
     hostname: textOf(hostname, 'hostname') ?? '',
     version,
-    platform: messages[0]?.platform?.name || 'metal',
+    platform: platform || 'metal',
     secureBoot: asBoolean(security, 'secureBoot') ?? false,
     extensions: [...byName.keys()].filter((name) => !VIRTUAL_EXTENSIONS.includes(name)).sort(),
     schematic: textOf(schematic, 'metadata', 'version'),
@@ -76,6 +93,11 @@ export async function readEtcdHealth(talos: TalosConnection): Promise<boolean | 
 export async function isEtcdStarting(talos: TalosConnection): Promise<boolean> {
   const etcd = (await readEtcdService(talos)) ?? {}
   return asBoolean(etcd, 'running') === true && asBoolean(etcd, 'unknown') === true
+}
+
+/** Whether that member has been started, which needs a bootstrapped cluster. */
+export async function isEtcdRunning(talos: TalosConnection): Promise<boolean> {
+  return asBoolean((await readEtcdService(talos)) ?? {}, 'running') === true
 }
 
 async function readEtcdService(talos: TalosConnection): Promise<Spec | undefined> {

@@ -135,14 +135,28 @@ export function channelOver(
   }
 }
 
+/** A channel that accepts any certificate, for a Talos node that has no CA yet. */
+export function createUnverifiedChannel(address: string, limits: LimitOptions): Channel {
+  const unverified = grpc.credentials.createSsl(null, null, null, { rejectUnauthorized: false })
+  return channelOver([connectionWith(address, limits, () => unverified)])
+}
+
 function connection(address: string, options: ChannelOptions): Connection {
+  return connectionWith(address, options, (host) => credentials(options, host))
+}
+
+function connectionWith(
+  address: string,
+  options: LimitOptions,
+  credentialsFor: (host: string) => grpc.ChannelCredentials,
+): Connection {
   const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
   if (!host || !(Number(port) >= 1 && Number(port) <= 65_535))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${JSON.stringify(address)} is not a valid address (host:port, with a port from 1 to 65535)`,
     )
-  const client = new grpc.Client(address, credentials(options, host), {
+  const client = new grpc.Client(address, credentialsFor(host), {
     ...transportLimits(options),
     'grpc.initial_reconnect_backoff_ms': 200,
     'grpc.max_reconnect_backoff_ms': 2_000,

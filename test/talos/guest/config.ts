@@ -16,15 +16,14 @@ export const KERNEL_ARGUMENTS = [
   'console=ttyS0 printk.devkmsg=on net.ifnames=0 cryptomgr.notests',
   // Talos requires pti=on, which is very slow under emulation. The kernel follows the last option.
   'slab_nomerge pti=on nopti mitigations=off',
-  `talos.platform=metal talos.config=http://${REGISTRY}/config.yaml`,
+  'talos.platform=metal',
   'talos.dashboard.disabled=1 talos.auditd.disabled=1',
   `ip=${GUEST_ADDRESS}::10.0.2.2:255.255.255.0:guest:eth0:off:127.0.0.1::127.0.0.1`,
 ].join(' ')
 
-/** A patch for `talosctl gen config`. */
+/** A patch for `talos init`. */
 export const OFFLINE_PATCH = {
   machine: {
-    certSANs: ['127.0.0.1'],
     time: { disabled: true },
     network: { hostname: 'guest', nameservers: ['127.0.0.1'] },
     registries: { mirrors: { '*': { endpoints: [`http://${REGISTRY}`], skipFallback: true } } },

@@ -11,15 +11,7 @@ import { runCommand } from '../../kubernetes/node/command.ts'
 import { suppliedPart } from '../../kubernetes/operators/supplied-parts.ts'
 import { type Accelerator, chooseAccelerator } from '../../lab/accelerator.ts'
 import { createTalosctl, type Talosctl } from '../talosctl.ts'
-import {
-  GUEST_ADDRESS,
-  GUEST_VERSION,
-  INSTALLER,
-  KERNEL_ARGUMENTS,
-  KUBERNETES_VERSION,
-  OFFLINE_PATCH,
-  REGISTRY,
-} from './config.ts'
+import { GUEST_ADDRESS, INSTALLER, KERNEL_ARGUMENTS, OFFLINE_PATCH, REGISTRY } from './config.ts'
 import { type Registry, startRegistry } from './registry.ts'
 
 /** The files in KEELSON_PARTS. */
@@ -49,14 +41,16 @@ const ETCD_IMAGE = `${SHELL_IMAGE}
 /** Debian's etcd lacks some of the experimental flags that Talos passes. */
 const ETCD = 'exec /usr/bin/etcd $(printf "%s\\n" "$@" | /bin/busybox grep -v experimental)'
 
-/** A guest that has been powered on. Its etcd waits for `talosctl bootstrap`. */
+/** A guest that has been powered on, and boots into maintenance mode. */
 export interface TalosGuest extends AsyncDisposable {
   readonly talosctl: Talosctl
+  /** "127.0.0.1:port" of its API. */
+  readonly endpoint: string
   /** The serial console's output of all boots. */
   readConsole(): Promise<string>
 }
 
-/** Keeps the guest's disks and its `talosconfig` in `directory`. */
+/** Keeps the guest's disks and its patch, `offline.yaml`, in `directory`. */
 export async function startTalosGuest(directory: string): Promise<TalosGuest> {
   await using stack = new AsyncDisposableStack()
   const talosctl = await createTalosctl(directory)
@@ -66,13 +60,6 @@ export async function startTalosGuest(directory: string): Promise<TalosGuest> {
 
   const port = await freePort()
   await writeFile(join(directory, 'offline.yaml'), JSON.stringify(OFFLINE_PATCH))
-  await talosctl(
-    `gen config test https://${GUEST_ADDRESS}:6443 --force --config-patch @offline.yaml ` +
-      `--talos-version ${GUEST_VERSION} --kubernetes-version ${KUBERNETES_VERSION}`,
-  )
-  await talosctl(`config endpoint 127.0.0.1:${port}`)
-  await talosctl(`config node ${GUEST_ADDRESS}`)
-  registry.addFile('/config.yaml', await readFile(join(directory, 'controlplane.yaml')))
 
   const args = await qemuArguments(directory, port, registry.port)
   const powerOff = new AbortController()
@@ -84,6 +71,7 @@ export async function startTalosGuest(directory: string): Promise<TalosGuest> {
   const running = stack.move()
   return {
     talosctl,
+    endpoint: `127.0.0.1:${port}`,
     readConsole: () => readFile(join(directory, 'console.log'), 'utf8'),
     [Symbol.asyncDispose]: () => running.disposeAsync(),
   }

@@ -1,4 +1,4 @@
-/** The only server that the Talos guest can reach. It has the machine configuration and images. */
+/** The only server that the Talos guest can reach. It has the guest's images. */
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, readFile } from 'node:fs/promises'
@@ -10,7 +10,6 @@ import { runCommand } from '../../kubernetes/node/command.ts'
 /** A listening server. */
 export interface Registry extends Disposable {
   readonly port: number
-  addFile(path: string, content: Buffer): void
   /** Adds "host/name:tag". The script fills its working directory with the image's files. */
   addImage(name: string, script: string, ...args: string[]): Promise<void>
 }
@@ -36,7 +35,6 @@ export async function startRegistry(directory: string): Promise<Registry> {
 
   return {
     port: (server.address() as AddressInfo).port,
-    addFile: (path, content) => void files.set(path, { content, type: 'text/plain' }),
     async addImage(name, script, ...args) {
       const [, repository = '', tag] = name.split(/[/:]/)
       const cwd = join(directory, repository)

@@ -13,3 +13,9 @@ export const bundle: VerbGroup = {
 }
 
 export { applyBundle } from './apply.ts'
+export {
+  type BundleOptionValues,
+  bundleOptionFlags,
+  bundleOptionsFromFlags,
+  readBundle,
+} from './options.ts'

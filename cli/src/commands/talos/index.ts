@@ -2,6 +2,7 @@
 import { defineGroup, type VerbGroup } from '../../verb/index.ts'
 import { apply } from './apply.ts'
 import { hardware } from './hardware.ts'
+import { init } from './init/index.ts'
 import { patch } from './patch.ts'
 import { schematic } from './schematic.ts'
 import { upgrade } from './upgrade.ts'
@@ -9,8 +10,9 @@ import { upgrade } from './upgrade.ts'
 /** The noun. */
 export const talos: VerbGroup = {
   name: 'talos',
-  summary: 'inspect and configure Talos nodes',
+  summary: 'set up, inspect and configure Talos nodes',
   verbs: [
+    init,
     defineGroup('hardware', 'inspect a node that has no agent', [hardware]),
     defineGroup('schematic', 'generate an Image Factory schematic', [schematic]),
     defineGroup('patch', 'generate a machine configuration patch', [patch]),

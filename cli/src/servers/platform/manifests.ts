@@ -42,7 +42,7 @@ export async function podNetworkObjects({ serviceSubnet }: PlatformPlan): Promis
 }
 
 /** The objects for MetalLB's namespace. */
-export function addressPoolObjects({ addresses }: PlatformPlan): object[] {
+export function addressPoolObjects({ addresses }: Pick<PlatformPlan, 'addresses'>): object[] {
   const common = { apiVersion: 'metallb.io/v1beta1', metadata: { name: 'platform' } }
   return [
     { ...common, kind: 'IPAddressPool', spec: { addresses: [addresses] } },

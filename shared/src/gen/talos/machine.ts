@@ -2061,6 +2061,26 @@ export const MachineServiceService = {
     responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
     responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
   },
+  /** Starts a new etcd cluster on this node. */
+  bootstrap: {
+    path: "/machine.MachineService/Bootstrap" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Empty => Empty.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
+  /** An administrator's kubeconfig, as the only file of a gzipped tar archive. */
+  kubeconfig: {
+    path: "/machine.MachineService/Kubeconfig" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Empty => Empty.decode(value),
+    responseSerialize: (value: FileData): Buffer => Buffer.from(FileData.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FileData => FileData.decode(value),
+  },
 } as const;
 
 export interface MachineServiceServer extends UntypedServiceImplementation {
@@ -2084,6 +2104,10 @@ export interface MachineServiceServer extends UntypedServiceImplementation {
   reboot: handleUnaryCall<Empty, Empty>;
   /** Starts an upgrade, which ends with a reboot. Talos plans to remove this method in 1.18. */
   upgrade: handleUnaryCall<UpgradeRequest, Empty>;
+  /** Starts a new etcd cluster on this node. */
+  bootstrap: handleUnaryCall<Empty, Empty>;
+  /** An administrator's kubeconfig, as the only file of a gzipped tar archive. */
+  kubeconfig: handleServerStreamingCall<Empty, FileData>;
 }
 
 export interface MachineServiceClient extends Client {
@@ -2206,6 +2230,22 @@ export interface MachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Empty) => void,
   ): ClientUnaryCall;
+  /** Starts a new etcd cluster on this node. */
+  bootstrap(request: Empty, callback: (error: ServiceError | null, response: Empty) => void): ClientUnaryCall;
+  bootstrap(
+    request: Empty,
+    metadata: Metadata1,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  bootstrap(
+    request: Empty,
+    metadata: Metadata1,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  /** An administrator's kubeconfig, as the only file of a gzipped tar archive. */
+  kubeconfig(request: Empty, options?: Partial<CallOptions>): ClientReadableStream<FileData>;
+  kubeconfig(request: Empty, metadata?: Metadata1, options?: Partial<CallOptions>): ClientReadableStream<FileData>;
 }
 
 export const MachineServiceClient = makeGenericClientConstructor(
