@@ -1,6 +1,6 @@
 /** Generates a cluster's secrets and machine configurations with talosctl. */
 import { existsSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, readFile } from 'node:fs/promises'
 import { parse, stringify } from 'yaml'
 import { KUBERNETES_VERSION } from '../../../servers/index.ts'
 import { patchDocuments, talosPatch } from '../../../talos/index.ts'
@@ -17,7 +17,7 @@ const CONTROL_PLANE_PATCH = {
   machine: { nodeLabels: { $patch: 'delete' } },
 }
 
-/** Creates the secrets unless they exist, and writes a talosconfig for all nodes. */
+/** Creates the secrets and the talosconfig unless they exist, and lists all nodes in the latter. */
 export async function writeCredentials(workspace: Workspace, plan: InitPlan): Promise<void> {
   const { name, path, run, write } = workspace
 
@@ -28,7 +28,13 @@ export async function writeCredentials(workspace: Workspace, plan: InitPlan): Pr
   }
 
   const flags = ['--output-types=talosconfig', `--with-secrets=${path('secrets.yaml')}`]
-  const config = parse(await generate(workspace, plan, flags))
+  // A node whose clock is behind would refuse a new client certificate until it has caught up.
+  const config = parse(
+    existsSync(path('talosconfig'))
+      ? await readFile(path('talosconfig'), 'utf8')
+      : await generate(workspace, plan, flags),
+  )
+
   const controlPlanes = plan.nodes.filter(({ type }) => type === 'controlplane')
   config.contexts[name].endpoints = controlPlanes.map(({ endpoint }) => endpoint)
   config.contexts[name].nodes = plan.nodes.map(({ host }) => host)
