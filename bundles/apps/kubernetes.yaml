@@ -1218,6 +1218,12 @@ patches:
           kind: MachineDeployment
           metadata: { name: "${groups[group].id}" }
           spec: { replicas: "${own.maxReplicas}" }
+      # A raised minimum takes effect without the autoscaler too.
+      - $if ("group-" + group) in live && nodes[group].replicas < own.minReplicas:
+          apiVersion: cluster.x-k8s.io/v1beta1
+          kind: MachineDeployment
+          metadata: { name: "${groups[group].id}" }
+          spec: { replicas: "${own.minReplicas}" }
 
 cleanup:
   # The app stays until its VMs and its data in etcd are gone: a deleted tenant removes its Etcd

@@ -154,6 +154,14 @@ it.each([
   expect(render(live, { nodeGroups: { md0: { maxReplicas } } }).patches).toMatchObject(patches)
 })
 
+it('grows an existing group to its minimum', () => {
+  const spec = { nodeGroups: { md0: { minReplicas: 2 } } }
+  const live = { 'group-md0': { spec: { replicas: 1 } } }
+
+  expect(render(live, spec).patches).toMatchObject([{ spec: { replicas: 2 } }])
+  expect(render({}, spec).patches).toEqual([])
+})
+
 it.each(['Cluster', 'TenantControlPlane', 'VirtualMachine'])('is deleted after its %s', (kind) => {
   const labels = { 'cluster.x-k8s.io/cluster-name': 'kubernetes-a' }
   expect(app.cleanup(INSTANCE)).toContainEqual(expect.objectContaining({ kind, labels }))

@@ -3,14 +3,13 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Answer } from '../api.ts'
-import { runCommand } from '../node/index.ts'
-import { kubernetesProgram } from '../programs.ts'
-import { CORE, eventually, NAMESPACE, readSecret, testApp } from './apps/tenant.ts'
+import { CTL, runCommand } from '../node/index.ts'
+import { CORE, curl, eventually, list, NAMESPACE, readSecret, testApp } from './apps/tenant.ts'
 import { type Platform, startPlatform } from './kubevirt/platform.ts'
 import { dataFile } from './kubevirt/shared-disks.ts'
 import { lacksCharts, lacksParts } from './supplied-parts.ts'
 import { PROVIDERS } from './tenant-cluster/cluster-api.ts'
-import { VERSION } from './tenant-cluster/images.ts'
+import { FORMER_VERSION, VERSION } from './tenant-cluster/images.ts'
 import {
   assignAddress,
   etcdctl,
@@ -20,17 +19,24 @@ import {
 } from './tenant-cluster/management.ts'
 
 const TITLE = 'a tenant cluster'
-const PARTS = ['cdi', 'kamaji', 'kubevirt', 'kubevirt-csi-driver', ...Object.keys(PROVIDERS)]
+const PARTS = [
+  'cdi',
+  'kamaji',
+  'kubevirt',
+  'kubevirt-cloud-provider',
+  'kubevirt-csi-driver',
+  ...Object.keys(PROVIDERS),
+]
 const NAME = 'kubernetes-shop'
 const WORKERS = {
-  minReplicas: 1,
-  maxReplicas: 1,
+  minReplicas: 0,
+  maxReplicas: 0,
   diskSize: '2Gi',
   resources: { cpu: 1, memory: '2Gi' },
   roles: ['web'],
 }
 const SPEC = {
-  version: VERSION,
+  version: FORMER_VERSION,
   // Debian's etcd does not send the progress notifications that WatchList needs.
   controlPlane: { replicas: 1, apiServer: { extraArgs: ['--feature-gates=WatchList=false'] } },
   nodeGroups: { web: WORKERS },
@@ -42,12 +48,14 @@ const app = testApp(() => platform, 'Kubernetes', 'shop')
 const manage = (...args: string[]): Promise<string> =>
   platform.node.kubectl('-n', NAMESPACE, ...args)
 
-/** Runs kubectl with the kubeconfig that the tenant can read. */
+/** Runs kubectl with the kubeconfig that the tenant can read, and with the node's DNS server. */
 async function kubectl(args: readonly string[], input = ''): Promise<string> {
-  const { node } = platform
-  const file = join(node.directory, 'tenant-cluster.conf')
-  await writeFile(file, (await readSecret(platform, `${NAME}-admin-kubeconfig`))['admin.conf']!)
-  return node.run(await kubernetesProgram('kubectl'), [`--kubeconfig=${file}`, ...args], { input })
+  const { root } = platform.node
+  const file = '/tmp/tenant-cluster.conf'
+  const secret = await readSecret(platform, `${NAME}-admin-kubeconfig`)
+  await writeFile(join(root, file), secret['admin.conf']!)
+
+  return runCommand(CTL, [root, 'exec', 'kubectl', `--kubeconfig=${file}`, ...args], { input })
 }
 
 async function apply(kind: string, metadata: object, spec: object): Promise<void> {
@@ -84,25 +92,54 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
   beforeAll(() => installManagement(platform.node))
   afterAll(() => platform?.[Symbol.asyncDispose]())
 
-  it('reports that its API server has no address', async () => {
-    await app.apply(SPEC, /LoadBalancer Service kubernetes-shop has no address/)
-  })
-
-  it('answers kubectl', async () => {
+  it("answers kubectl at the tenant's inherited domain, through the parent's ingress", async () => {
+    await app.apply(SPEC, /./)
     await relaxControlPlane(platform.node, NAME)
-    await assignAddress(platform.node, NAME, '10.96.0.201')
-    await manage('wait', `cluster/${NAME}`, '--for=condition=ControlPlaneReady', '--timeout=15m')
+    await app.reaches(/^Ready/)
+
+    expect(await kubectl(['config', 'view'])).toMatch(`https://${NAME}.apps.example.org:443`)
     await eventually(() => kubectl(['get', 'services', '-A'])).toMatch(/kube-dns .* 10\.95\.0\.10/)
     await blockSystemPods()
   })
 
-  it('gets a worker, and becomes ready', async () => {
-    await app.reaches(/add-on cilium is not ready/)
+  it('is upgraded, and keeps its objects', async () => {
+    expect(await kubectl(['version'])).toMatch(`Server Version: ${FORMER_VERSION}`)
+
+    await app.apply({ version: VERSION })
+
+    await eventually(() => kubectl(['version'])).toMatch(`Server Version: ${VERSION}`)
+    expect(await kubectl(['get', 'quota', '-A'])).toMatch(/^kube-system +test/m)
+  })
+
+  it('is scaled to one worker, and becomes ready', async () => {
+    const web = { minReplicas: 1, maxReplicas: 1 }
+    await app.apply({ nodeGroups: { web } }, /add-on cilium is not ready/)
     expect(await kubectl(['get', 'nodes'])).toMatch(/^kubernetes-shop-web-\S+ +Ready +web /m)
     await reportAddOnsReady(platform.node)
     await app.reaches(/^Ready/)
     expect(await kubectl(['get', 'pods', '-A'])).toMatch(/kubevirt-csi-\w+ +2\/2/)
   }, 1_800_000)
+
+  it('gives a LoadBalancer Service an address that curl reaches', async () => {
+    // The worker has no Cilium to forward a node port, so the pod listens on that port itself.
+    const nodePort = 30_080
+    const serve = `echo hello >/tmp/index.html; exec httpd -f -h /tmp -p ${nodePort}`
+    const command = ['sh', '-c', serve]
+    const containers = [{ name: 'web', image: 'busybox', imagePullPolicy: 'Never', command }]
+    const labels = { app: 'web' }
+    const ports = [{ port: 80, nodePort }]
+    await apply('Pod', { name: 'web', labels }, { containers, hostNetwork: true })
+    await apply('Service', { name: 'web' }, { type: 'LoadBalancer', selector: labels, ports })
+
+    const outer = () => list(platform, 'services', 'cluster.x-k8s.io/tenant-service-name=web')
+    await eventually(async () => (await outer()).length).toEqual(1)
+    await assignAddress(platform.node, (await outer())[0].metadata.name, '10.96.0.201')
+
+    await eventually(async () => {
+      const { status } = await get('namespaces/default/services/web')
+      return curl(platform, `http://${status.loadBalancer.ingress[0].ip}`)
+    }).toEqual('hello\n')
+  })
 
   it('runs a pod that writes to a Keelson volume', async () => {
     const resources = { requests: { storage: '32Mi' } }

@@ -97,17 +97,21 @@ export async function startEtcd(node: TestNode, namespace: string): Promise<void
   )
 }
 
-/** Imports the images of a 1.34 control plane and of kubectl, tagged as this patch version. */
-export async function addControlPlaneImages(node: TestNode, version: string): Promise<void> {
+/** Imports the images of a control plane and of kubectl, tagged as this patch version. */
+export async function addControlPlaneImages(
+  node: TestNode,
+  version: string,
+  programOf = kubernetesProgram,
+): Promise<void> {
   for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'])
     await addImage(node, {
       name: `registry.k8s.io/${name}:v${version}`,
       debian: ['libc6'],
-      files: { [`/usr/bin/${name}`]: await kubernetesProgram(name) },
+      files: { [`/usr/bin/${name}`]: await programOf(name) },
     })
   // There are no nodes to tunnel to, so Konnectivity's container only answers its probe.
   await addImage(node, {
-    name: 'registry.k8s.io/kas-network-proxy/proxy-server:v0.34.0',
+    name: `registry.k8s.io/kas-network-proxy/proxy-server:v0.${version.split('.')[1]}.0`,
     script: `touch healthz; printf '#!/bin/sh\\nexec httpd -f -p 8134' >proxy-server
       chmod +x proxy-server`,
   })

@@ -12,7 +12,7 @@ import { makeWorkerDisk } from './worker-disk.ts'
 
 const HELM = 'helm.toolkit.fluxcd.io/v2'
 
-/** Installs Kamaji and Cluster API, and gives the tenant an etcd. */
+/** Installs Kamaji and Cluster API, and gives the tenant an etcd and its parent an ingress. */
 export async function installManagement(node: TestNode): Promise<void> {
   installTools(['test/kubernetes/operators/tenant-cluster'])
   const disk = join(node.root, 'var/www/worker.qcow2')
@@ -37,6 +37,12 @@ export async function installManagement(node: TestNode): Promise<void> {
   await node.kubectl('apply', '--server-side', '--validate=false', `--filename=${policy}`)
   const tenant = '/apis/apps.cozystack.io/v1alpha1/namespaces/tenant-root/tenants/apps'
   await patch(node, tenant, { spec: { etcd: true } })
+
+  const root = '/apis/apps.cozystack.io/v1alpha1/namespaces/tenant-root'
+  await patch(node, `${root}/tenants/root`, { spec: { host: 'example.org', ingress: true } })
+  await patch(node, `${root}/ingresses/ingress`, { spec: { replicas: 1 } })
+  // The node's DNS server has this address for the domain.
+  await assignAddress(node, 'ingress-controller', '10.96.0.200', 'tenant-root')
 }
 
 /** Runs a command against the tenant's etcd, as root. */
@@ -76,9 +82,14 @@ export async function relaxControlPlane(node: TestNode, name: string): Promise<v
 }
 
 /** Stands in for MetalLB. The node has a route only for the range of Services. */
-export async function assignAddress(node: TestNode, service: string, ip: string): Promise<void> {
+export async function assignAddress(
+  node: TestNode,
+  service: string,
+  ip: string,
+  namespace = NAMESPACE,
+): Promise<void> {
   const status = { loadBalancer: { ingress: [{ ip }] } }
-  await patch(node, `${CORE}/services/${service}/status`, { status })
+  await patch(node, `/api/v1/namespaces/${namespace}/services/${service}/status`, { status })
 }
 
 /** Stands in for Flux: reports the add-ons as installed. */
