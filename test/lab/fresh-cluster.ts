@@ -51,7 +51,8 @@ ExecStart=sh -ec 'modprobe kvm_amd || modprobe kvm_intel || true; \\
 WantedBy=multi-user.target
 `
 
-function buildImage(script: string, ...args: string[]): string {
+/** Runs a script of `image`, and returns the path that it prints. */
+export function buildImage(script: string, ...args: string[]): string {
   return execFileSync(join(import.meta.dirname, 'image', script), args, { encoding: 'utf8' }).trim()
 }
 

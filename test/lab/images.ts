@@ -16,6 +16,7 @@ export type ImageKind =
   | 'encryption'
   | 'fresh'
   | 'kubelet'
+  | 'kubevirt'
   | 'machines'
   | 'networks'
   | 'platform'

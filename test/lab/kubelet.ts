@@ -17,7 +17,10 @@ export const POD_VOLUMES = `${DATA}/pods/*/volumes/kubernetes.io~csi/*/mount`
 export const KUBELET_LOG = '/var/log/kubelet.log'
 
 /** Starts the kubelet of a host, as a service manager would after a boot. */
-export async function startKubelet(host: LabHost, { kubeconfig }: ControlPlane): Promise<void> {
+export async function startKubelet(
+  host: LabHost,
+  { kubeconfig }: Pick<ControlPlane, 'kubeconfig'>,
+): Promise<void> {
   const access = await readFile(kubeconfig, 'utf8')
   await host.write('/etc/kubernetes/kubeconfig', access.replace('127.0.0.1', OUTSIDE))
   // Go interrupts its own threads all the time, which an emulated processor is slow at. The

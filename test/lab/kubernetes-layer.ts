@@ -17,7 +17,7 @@ const SIDECARS = {
 
 /** Starts them on this machine. */
 export async function startLayer(
-  kubernetes: ControlPlane,
+  kubernetes: Omit<ControlPlane, 'kill'>,
   { ask, config }: LabCluster,
 ): Promise<AsyncDisposable> {
   const kubeconfig = await applyShippedRbac(kubernetes)

@@ -7,6 +7,7 @@ const DRBD_9 = [
   'cluster-init',
   'failover',
   'interrupted-moves',
+  'kubevirt',
   'platform-power-cut',
   'quorum',
   'random-faults',

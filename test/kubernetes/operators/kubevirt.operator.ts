@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { createKubeVirtFencer, WATCHDOG_MS } from '../../../agent/src/vms/kubevirt-watchdog.ts'
 import type { Answer } from '../api.ts'
-import { CTL, runCommand, type WorkerNode } from '../node/index.ts'
+import { addImage, BUSYBOX, CTL, runCommand, type WorkerNode } from '../node/index.ts'
 import { CORE, eventually, NAMESPACE } from './apps/tenant.ts'
 import { IMAGE_URL, type Platform, startPlatform } from './kubevirt/platform.ts'
 import { dataFile } from './kubevirt/shared-disks.ts'
@@ -24,6 +24,7 @@ const APPS = `/apis/${GROUP}/namespaces/${NAMESPACE}`
 const KUBEVIRT = `/apis/kubevirt.io/v1/namespaces/${NAMESPACE}`
 const NAME = 'vm-instance-web'
 const WEB = `${APPS}/vminstances/web`
+const COPY = `${APPS}/vminstances/copy`
 const VM = `${KUBEVIRT}/virtualmachines/${NAME}`
 const INSTANCE = `${KUBEVIRT}/virtualmachineinstances/${NAME}`
 const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id'
@@ -32,6 +33,7 @@ const DISK_BYTES = 2 ** 27
 let platform: Platform
 
 const get = async (path: string): Promise<Json> => (await platform.node.ask('GET', path)).body
+const kubectl = (...args: string[]) => platform.node.kubectl('-n', NAMESPACE, ...args)
 const disks = (...names: readonly string[]): object[] => names.map((name) => ({ name }))
 
 /** Creates an object as the tenant, or merges into its spec. */
@@ -177,6 +179,26 @@ async function forceDelete(pod: string): Promise<void> {
   )
 }
 
+/** Creates a pod that has a disk as a writable block device. */
+async function startRival(disk: string): Promise<AsyncDisposable> {
+  const container = {
+    name: 'rival',
+    image: BUSYBOX.name,
+    command: ['sh', '-c', 'exec sleep infinity 3<>/dev/disk'],
+    volumeDevices: [{ name: 'disk', devicePath: '/dev/disk' }],
+  }
+  const spec = {
+    nodeName: 'node-2',
+    terminationGracePeriodSeconds: 1,
+    containers: [container],
+    volumes: [{ name: 'disk', persistentVolumeClaim: { claimName: `vm-disk-${disk}` } }],
+  }
+
+  await addImage(platform.second, BUSYBOX)
+  await platform.node.ask('POST', `${CORE}/pods`, { metadata: { name: 'rival' }, spec })
+  return { [Symbol.asyncDispose]: async () => void (await kubectl('delete', 'pod/rival')) }
+}
+
 const isSkipped = lacksParts('KubeVirt', 'kubevirt', 'cdi') || lacksCharts('KubeVirt')
 
 describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
@@ -305,7 +327,6 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
   })
 
   it('migrates in kubectl drain', async () => {
-    const { kubectl } = platform.node
     await migrates('node-1', () =>
       kubectl('drain', 'node-2', '--ignore-daemonsets', '--delete-emptydir-data'),
     )
@@ -317,19 +338,75 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     for (const path of [WEB, VM]) expect((await get(path)).spec.runStrategy).toBe('Halted')
   })
 
-  it('starts with virtctl start', startOnSecondNode)
+  it('starts with virtctl start, but not while a pod has its disk', async () => {
+    await keelson('node', 'cordon', 'node-1')
+    {
+      await using _ = await startRival('root')
+      await reaches(`${CORE}/pods/rival`, /^True/)
+      await platform.virtctl('tenant', 'start', NAME)
 
-  it('starts no second guest on the same node after a force-deletion', async () => {
+      await reaches(WEB, /^False .*pod rival can still write to the volume/)
+      expect(await guestCount(platform.second)).toBe(0)
+    }
+    await runsOn('node-2')
+  })
+
+  it('restores the backup to a running VMInstance', async () => {
+    await keelson('node', 'uncordon', 'node-1')
+    await keelson('backup', 'restore', 'monday', '--name=copy')
+    await reaches(COPY, /^False Stopped/)
+    const spec = { instanceProfile: 'alpine', disks: disks('copy-root', 'copy-extra') }
+    expect((await get(COPY)).spec).toMatchObject(spec)
+
+    await keelson('node', 'cordon', 'node-1')
+    await order('VMInstance', 'copy', { runStrategy: 'Always' })
+    await reaches(COPY, /^True Running/)
+    await keelson('node', 'uncordon', 'node-1')
+
+    // The disk keeps its source, but CDI must not import that over the restored data.
+    expect((await get(`${APPS}/vmdisks/copy-root`)).spec.source.http.url).toBe(IMAGE_URL)
+    expect(await kubectl('get', 'datavolumes')).not.toContain('copy')
+  })
+
+  it("gives no pod a writing guest's disk", async () => {
+    await order('VMInstance', 'web', { disks: disks('root', 'extra') })
+    await eventually(() => inGuest('disk extra')).toMatch(/^\/dev\/vd/)
+    await startInGuest(`while sleep 1; do ${writing('$(date +%s)')}; done 2>/dev/null`)
+
+    await using _ = await startRival('extra')
+    await eventually(() => kubectl('events', '--for=pod/rival')).toMatch('still writes to the')
+  })
+
+  it("gives a force-deleted guest's disks to no other guest on its node", async () => {
     const { second } = platform
+    const pidOf = async (program: string) =>
+      (await second.exec('pgrep', '-f', `^/usr/bin/${program} .*--name ${NAME}`)).trim()
     // Without its shim, the kubelet cannot kill the pod.
-    const shim = await second.exec('sh', '-c', 'ps -o ppid= $(pidof virt-launcher-monitor)')
-    const launcher = await second.exec('pgrep', '-x', 'virt-launcher')
-    const hung = [shim.trim(), launcher.trim()]
+    const shim = await second.exec('ps', '-o', 'ppid=', await pidOf('virt-launcher-monitor'))
+    const hung = [shim.trim(), await pidOf('virt-launcher')]
     await second.exec('kill', '-STOP', ...hung)
     await forceDelete(await launcherPod())
+    await order('VMInstance', 'web', { disks: disks('root') })
     await reaches(WEB, /^False .*a VM on this node still writes to the volume/)
-    expect(await guestCount(second)).toBe(1)
+
+    await order('VMInstance', 'copy', { disks: disks('copy-root', 'copy-extra', 'extra') })
+    await reaches(COPY, /disk "extra" is still in use/)
+    await platform.virtctl('admin', 'addvolume', 'vm-instance-copy', '--volume-name=vm-disk-extra')
+    await eventually(() => kubectl('events')).toMatch(/hp-volume-.*still writes to the volume/)
+
+    const lastWrite = async () => runCommand('head', ['-c10', await fileOf('extra')])
+    await eventually(lastWrite).toEqual(expect.not.stringContaining(await lastWrite()))
+    expect(await guestCount(second)).toBe(2)
+
+    await kubectl(
+      'delete',
+      'vminstance/copy',
+      'vmdisk/copy-root',
+      'vmdisk/copy-extra',
+      '--wait=false',
+    )
     await second.exec('kill', '-CONT', ...hung)
+    await eventually(async () => (await get(COPY)).code).toEqual(404)
     await reaches(WEB, /^True|stop the VM and start it again/)
     await stop()
     await startOnSecondNode()

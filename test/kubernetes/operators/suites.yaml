@@ -20,6 +20,12 @@
   versions: [kubernetes]
   leavesOut: Helm 4; running any bundle but `distro-hosted`
 
+- integration: Open vSwitch in a pod
+  suites: [pod-agent]
+  real: Open vSwitch, Keelson's images and chart
+  versions: [kubernetes]
+  leavesOut: Talos, the kernel datapath, Kube-OVN's Open vSwitch
+
 - integration: Platform network
   suites: [network]
   real: Kube-OVN 1.15, Multus 4.3, MetalLB 0.16
@@ -35,10 +41,10 @@
 
 - integration: Tenant clusters
   suites: [tenant-cluster]
-  real: Cluster API 1.10, Kamaji
-  simulated: worker image
+  real: Cluster API 1.10, Kamaji, Traefik, the load balancer controller
+  simulated: worker image, MetalLB
   versions: [kubernetes]
-  leavesOut: Add-ons, scaling, upgrades
+  leavesOut: Add-ons, the autoscaler, the upgrade of a worker
 
 - integration: Single sign-on
   suites: [keycloak]

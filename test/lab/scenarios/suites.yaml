@@ -129,6 +129,13 @@
   versions: [lab/linux, drbd9]
   leavesOut: Control planes on the nodes, CloudNativePG, the pod network, default timeouts
 
+- integration: KubeVirt on DRBD
+  suites: [kubevirt]
+  real: DRBD 9, kubelet, KubeVirt 1.8.4, restic, OpenSSH
+  simulated: cloud-init, the catalog's image
+  versions: [lab/linux, drbd9]
+  leavesOut: Keelson networks, live migration, CDI
+
 - integration: Watchdog service
   suites: [watchdog]
   real: systemd in a container

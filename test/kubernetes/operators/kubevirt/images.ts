@@ -55,22 +55,26 @@ async function hasImage(node: WorkerNode, name: string): Promise<boolean> {
   return (await node.exec('ctr', 'images', 'list', '--quiet', `name==${name}`)) !== ''
 }
 
+/** The image of a program, such as "launcher". */
+export function kubeVirtImage(program: string): string {
+  return `${REGISTRY}/virt-${program}:${KUBEVIRT_VERSION}`
+}
+
 /** Imports the images of KubeVirt. */
 export async function addKubeVirtImages(node: WorkerNode): Promise<void> {
-  const nameOf = (program: string): string => `${REGISTRY}/virt-${program}:${KUBEVIRT_VERSION}`
-  if (await hasImage(node, nameOf('launcher'))) return
+  if (await hasImage(node, kubeVirtImage('launcher'))) return
   await addImage(node, BASE)
   await extendImage(
     node,
-    nameOf('operator'),
+    kubeVirtImage('operator'),
     BASE.name,
     { '/': suppliedPart('kubevirt') },
     { User: '1001' },
   )
-  const unprivileged = ['api', 'controller', 'exportproxy'].map(nameOf)
-  await node.exec('ctr', 'images', 'tag', '--force', nameOf('operator'), ...unprivileged)
+  const unprivileged = ['api', 'controller', 'exportproxy'].map(kubeVirtImage)
+  await node.exec('ctr', 'images', 'tag', '--force', kubeVirtImage('operator'), ...unprivileged)
   for (const program of ['handler', 'launcher'])
-    await extendImage(node, nameOf(program), nameOf('operator'), {}, { User: '0' })
+    await extendImage(node, kubeVirtImage(program), kubeVirtImage('operator'), {}, { User: '0' })
 }
 
 /** Imports the images of CDI, after those of KubeVirt. */

@@ -13,8 +13,13 @@ import { applyDocuments, fieldOf, renderChart } from '../chart-installer.ts'
 import { copyChart } from '../local-charts.ts'
 
 const BUNDLES = join(import.meta.dirname, '../../../../bundles')
-const KUBEVIRT = '/apis/kubevirt.io/v1/namespaces/cozy-kubevirt/kubevirts/kubevirt'
-const CDI = '/apis/cdi.kubevirt.io/v1beta1/cdis/cdi'
+const OPERATORS = {
+  kubevirt: {
+    deployment: 'virt-operator',
+    path: '/apis/kubevirt.io/v1/namespaces/cozy-kubevirt/kubevirts/kubevirt',
+  },
+  'kubevirt-cdi': { deployment: 'cdi-operator', path: '/apis/cdi.kubevirt.io/v1beta1/cdis/cdi' },
+} as const
 const PREFERENCE = '/apis/instancetype.kubevirt.io/v1beta1/virtualmachineclusterpreferences/ubuntu'
 
 /** A busy machine fails these probes. */
@@ -77,29 +82,38 @@ async function installComponent(node: TestNode, wanted: string): Promise<void> {
   await applyDocuments(node, namespace, supported)
 }
 
-/** Installs both, unless a kept node has them. */
-export async function installKubeVirtAndCdi(node: TestNode): Promise<void> {
-  const exists = async (path: string): Promise<boolean> =>
-    (await node.ask('GET', path)).status === 200
-  if (await exists(PREFERENCE)) return
-  await node.kubectl('label', 'node', NODE_NAME, 'node-role.kubernetes.io/control-plane=')
-  // The tests drain the second node, so no controller may start there.
-  await node.kubectl('cordon', 'node-2')
-  // CDI is first, because KubeVirt's programs restart when its CRDs appear.
-  for (const component of ['kubevirt-cdi', 'kubevirt']) {
+/** Installs the components that a kept node lacks, and stops their operators. */
+export async function installOperated(
+  node: TestNode,
+  components: readonly (keyof typeof OPERATORS)[],
+): Promise<void> {
+  const label = 'node-role.kubernetes.io/control-plane='
+  await node.kubectl('label', '--overwrite', 'node', NODE_NAME, label)
+
+  for (const component of components) {
+    if ((await node.ask('GET', OPERATORS[component].path)).status === 200) continue
     await installComponent(node, `${component}-operator`)
     await installComponent(node, component)
   }
-  for (const [path, namespace, operator] of [
-    [CDI, 'cozy-kubevirt-cdi', 'cdi-operator'],
-    [KUBEVIRT, 'cozy-kubevirt', 'virt-operator'],
-  ] as const) {
-    await eventually(async () => (await node.ask('GET', path)).body.status?.phase).toEqual(
-      'Deployed',
-    )
+
+  for (const component of components) {
+    const { deployment, path } = OPERATORS[component]
+    const phase = async () => (await node.ask('GET', path)).body.status?.phase
+    await eventually(phase).toEqual('Deployed')
+
     // Its work is done, and the emulated guest needs the CPU.
-    await node.kubectl('scale', `deployment/${operator}`, '-n', namespace, '--replicas=0')
+    await node.kubectl('scale', 'deployment', deployment, '-n', `cozy-${component}`, '--replicas=0')
   }
+}
+
+/** Installs both on a cluster with two nodes, unless it has them. */
+export async function installKubeVirtAndCdi(node: TestNode): Promise<void> {
+  if ((await node.ask('GET', PREFERENCE)).status === 200) return
+
+  // The tests drain the second node, so no controller may start there.
+  await node.kubectl('cordon', 'node-2')
+  // CDI is first, because KubeVirt's programs restart when its CRDs appear.
+  await installOperated(node, ['kubevirt-cdi', 'kubevirt'])
   await node.kubectl('uncordon', 'node-2')
   await installComponent(node, 'kubevirt-instancetypes')
 }
