@@ -65,7 +65,13 @@ async function startImageMirror(): Promise<string> {
 
   started.defer(() => server.close().closeAllConnections())
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  return `http://${OUTSIDE}:${(server.address() as AddressInfo).port}`
+  const { port } = server.address() as AddressInfo
+
+  // The coordinator, outside the lab, and the agents use the same URL.
+  const forward = `socat TCP-LISTEN:${port},bind=127.0.0.1,fork TCP:${OUTSIDE}:${port}`
+  for (const host of lab.hosts) await host.ok(`setsid ${forward} </dev/null &>/dev/null &`)
+
+  return `http://127.0.0.1:${port}`
 }
 
 async function createBackupTarget(): Promise<void> {

@@ -24,7 +24,9 @@ export async function installKafka(node: TestNode): Promise<void> {
         'openjdk-17-jre-headless',
         'bash',
         'coreutils',
+        'curl',
         'gawk',
+        'grep',
         'net-tools',
         'openssl',
         'tini',
@@ -36,6 +38,8 @@ export async function installKafka(node: TestNode): Promise<void> {
         STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS: '240000',
         STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS: '30000',
         KUBERNETES_REQUEST_TIMEOUT: '120000',
+        // Kafka's default would select a second garbage collector.
+        KAFKA_JVM_PERFORMANCE_OPTS: '-server',
         JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xverify:none',
       },
       path: ['/usr/lib/jvm/java-17-openjdk-amd64/bin'],
