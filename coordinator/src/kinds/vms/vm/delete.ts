@@ -84,6 +84,11 @@ export function decideDeleteVirtualMachine(
       )
     return draft.decision({ name, volumes })
   }
+
+  // A repeated request: the engine has removed the VM, but its volumes are still attached.
+  const isWaiting = vm.meta.deletionRequestedAt !== undefined && !canFinishVmDeletion(state, vm)
+  if (isWaiting && !force && !keepVolumes) return draft.decision({ name, volumes })
+
   for (const volume of volumes) refuseAttached(state, findVolume(state, volume))
   removeVm(draft, vm, volumes)
   return draft.decision({ name, volumes })
