@@ -14,6 +14,12 @@ import { startKubelet } from '../kubelet.ts'
 const API_ADDRESS = '10.96.0.1'
 const SNAPSHOTS = '/opt/lab/state/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots'
 
+const QEMU = '/usr/bin/qemu-system-x86_64'
+/** With a real-time clock, a twice-emulated guest spends all of its time on timer interrupts. */
+const QEMU_WRAPPER = `#!/bin/sh
+case "$*" in *guest=*) set -- "$@" -icount shift=4 ;; esac
+exec ${QEMU}.real "$@"`
+
 const POD_NETWORK = {
   cniVersion: '0.4.0',
   name: 'pods',
@@ -44,7 +50,10 @@ export async function prepareForKubeVirt(lab: Lab, host: LabHost, node: TestNode
 /** Unpacking would take an emulated node minutes, so a disk is mounted over a tiny image's layer. */
 async function copyImages(lab: Lab, host: LabHost, node: TestNode): Promise<void> {
   const launcher = kubeVirtImage('launcher')
-  const pack = `ctr images mount ${launcher} /tmp/launcher
+  const pack = `ctr images mount --rw ${launcher} /tmp/launcher
+    mv /tmp/launcher${QEMU} /tmp/launcher${QEMU}.real
+    echo '${QEMU_WRAPPER}' >/tmp/launcher${QEMU}
+    chmod +x /tmp/launcher${QEMU}
     mksquashfs /tmp/launcher /tmp/launcher.squashfs -noI -noD -noF -noX -noappend -quiet
     ctr images unmount --rm /tmp/launcher`
   await node.exec('sh', '-ec', `mkdir -p /tmp/launcher; ${pack}`)
