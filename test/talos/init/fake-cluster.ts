@@ -116,7 +116,8 @@ export async function startFakeCluster(
       startEtcd()
     },
     async kubeconfig() {
-      const pack = 'tar -cz kubeconfig | base64'
+      // Like Talos, it ends the archive right after the file.
+      const pack = 'tar -c kubeconfig | head -c $((512 + $(wc -c <kubeconfig))) | gzip | base64'
       const archive = await runCommand('sh', ['-c', pack], { cwd: directory })
       return [{ bytes: Buffer.from(archive, 'base64') }]
     },

@@ -18,6 +18,7 @@ import { machineConfigOf, writeCredentials } from './machine-config.ts'
 import type { InitPlan, PlannedNode } from './plan.ts'
 import { describeFailure, type Workspace } from './workspace.ts'
 
+const TAR_SIZE_OFFSET = 124
 const TAR_HEADER_BYTES = 512
 
 /** Like `waitFor`, but it retries after any error: a booting node fails in many ways. */
@@ -134,9 +135,15 @@ async function bootstrap(talos: TalosConnection): Promise<true> {
   return true
 }
 
-/** Talos sends a tar archive with one text file, which is padded with zeros. */
+/** Talos sends a tar archive with one file, and omits the padding after it. */
 async function readKubeconfig(talos: TalosConnection): Promise<string> {
   const chunks = await talos.collect(MachineServiceService.kubeconfig, {})
   const archive = gunzipSync(Buffer.concat(chunks.map(({ bytes }) => bytes)))
-  return archive.toString('utf8', TAR_HEADER_BYTES, archive.indexOf(0, TAR_HEADER_BYTES))
+
+  const size = Number.parseInt(archive.toString('ascii', TAR_SIZE_OFFSET, TAR_HEADER_BYTES), 8)
+  const kubeconfig = archive.toString('utf8', TAR_HEADER_BYTES, TAR_HEADER_BYTES + size)
+
+  // With an empty file, kubectl would use whatever API server listens on this computer.
+  if (!kubeconfig) throw new KeelsonError('UNKNOWN', 'Talos has sent an empty kubeconfig')
+  return kubeconfig
 }
