@@ -194,7 +194,8 @@ objects:
                   - weight: 100
                     podAffinityTerm:
                       topologyKey: kubernetes.io/hostname
-                      labelSelector: { matchLabels: { strimzi.io/pool-name: "${poolPrefix}-${pool}" } }
+                      labelSelector:
+                        { matchLabels: { strimzi.io/pool-name: "${poolPrefix}-${pool}" } }
 
   cluster:
     apiVersion: ${group}
