@@ -110,7 +110,7 @@ it('makes Kafka as its operator has it, and never changes how a cluster keeps it
   }
   const own = { metadata: { annotations: { 'apps.keelson.io/controllers': 'own' } } }
   const pools = ['v1 KafkaNodePool', 'v1 KafkaNodePool', 'v1 Kafka']
-  expect(kindsOf({})).toEqual([undefined, 'v1beta2 Kafka'])
+  expect(kindsOf({})).toEqual([undefined, ...pools.map((kind) => kind.replace('v1', 'v1beta2'))])
   expect(kindsOf({ definition })).toEqual([undefined, ...pools])
   expect(kindsOf({ definition, running: own })).toEqual([undefined, ...pools])
   expect(kindsOf({ definition, running: { metadata: {} } })).toEqual([undefined, 'v1beta2 Kafka'])
