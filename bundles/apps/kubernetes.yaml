@@ -1219,7 +1219,7 @@ patches:
           metadata: { name: "${groups[group].id}" }
           spec: { replicas: "${own.maxReplicas}" }
       # A raised minimum takes effect without the autoscaler too.
-      - $if ("group-" + group) in live && nodes[group].replicas < own.minReplicas:
+      - $if live[?("group-" + group)].?spec.?replicas.orValue(own.minReplicas) < own.minReplicas:
           apiVersion: cluster.x-k8s.io/v1beta1
           kind: MachineDeployment
           metadata: { name: "${groups[group].id}" }

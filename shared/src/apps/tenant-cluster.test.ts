@@ -154,10 +154,11 @@ it.each([
   expect(render(live, { nodeGroups: { md0: { maxReplicas } } }).patches).toMatchObject(patches)
 })
 
-it('grows a group of one node to its minimum', () => {
-  const patchesFor = (minReplicas: number) =>
-    render({}, { nodeGroups: { md0: { minReplicas } } }).patches
+it('grows a group to its minimum, and never shrinks it to that', () => {
+  const patchesFor = (group: object) =>
+    render({ 'group-md0': group }, { nodeGroups: { md0: { minReplicas: 2 } } }).patches
 
-  expect(patchesFor(2)).toMatchObject([{ spec: { replicas: 2 } }])
-  expect(patchesFor(1)).toEqual([])
+  expect(patchesFor({ spec: { replicas: 0 } })).toMatchObject([{ spec: { replicas: 2 } }])
+  expect(patchesFor({ spec: { replicas: 3 } })).toEqual([])
+  expect(patchesFor({})).toEqual([])
 })
