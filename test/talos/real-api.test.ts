@@ -70,7 +70,9 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     const { stderr } = await keelson.run(`${init} --timeout 30s`)
     expect(stderr).toMatch(/already configured.*waiting for the nodes to register/s)
     expect(stderr).not.toContain('bootstrapping')
-    expect(await read('talos/talos/kubeconfig')).toMatch(/^apiVersion: v1\n.*admin@talos\n$/s)
+    expect(await read('talos/talos/kubeconfig')).toMatch(
+      /^apiVersion: v1\n.*client-key-data: \S+\n$/s,
+    )
 
     await copyFile(keelson.path('talos/talos/talosconfig'), keelson.path('talosconfig'))
     await guest.talosctl(`config node ${GUEST_ADDRESS}`)

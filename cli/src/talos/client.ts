@@ -1,6 +1,5 @@
 /** Queries the Talos API for a hardware report's data. The role os:reader is sufficient. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import type { PhysicalDisk } from '@keelson/shared/model'
 import { type CPUInfo, MachineServiceService } from '@keelson/shared/talos-api'
 import type { TalosTarget } from './config.ts'
 import {
@@ -9,10 +8,9 @@ import {
   type TalosResource,
   withTalos,
 } from './connection.ts'
-import { diskFacts } from './disks.ts'
 
 /** Resources by what they are to us: namespace and type in Talos's words. */
-const RESOURCES = {
+export const RESOURCES = {
   system: ['hardware', 'SystemInformations.hardware.talos.dev'],
   processors: ['hardware', 'Processors.hardware.talos.dev'],
   memoryModules: ['hardware', 'MemoryModules.hardware.talos.dev'],
@@ -63,17 +61,6 @@ export function queryTalos(
       memoryBytes: usable === undefined ? undefined : Number(usable) * 1024,
     }
   })
-}
-
-/** The node's disks. This also works in maintenance mode. */
-export async function readDisks(talos: TalosConnection): Promise<readonly PhysicalDisk[]> {
-  const lists = new Map<ResourceName, readonly TalosResource[]>()
-  for (const name of ['disks', 'volumes', 'systemDisk'] as const) {
-    const [namespace, type] = RESOURCES[name]
-    lists.set(name, await talos.list(namespace, type))
-  }
-
-  return diskFacts({ list: (name) => lists.get(name) ?? [], gap: () => undefined }).disks
 }
 
 /** A type that a version does not know yet, or no longer, must not cost the whole report. */

@@ -41,13 +41,13 @@ export async function prepareForKubeVirt(lab: Lab, host: LabHost, node: TestNode
     sed -i /localStorageCapacityIsolation/d /etc/kubernetes/kubelet.yaml
     echo 'clusterDNS: [10.244.5.1]' >>/etc/kubernetes/kubelet.yaml
     ip address add ${API_ADDRESS}/32 dev lo
-    setsid socat TCP-LISTEN:443,bind=${API_ADDRESS},fork TCP:${OUTSIDE}:${new URL(node.server).port} \\
-      </dev/null &>/dev/null &`)
+    setsid socat TCP-LISTEN:443,bind=${API_ADDRESS},fork \\
+      TCP:${OUTSIDE}:${new URL(node.server).port} </dev/null &>/dev/null &`)
 
   await copyImages(lab, host, node)
 }
 
-/** Unpacking would take an emulated node minutes, so a disk is mounted over a tiny image's layer. */
+/** Unpacking takes an emulated node minutes, so a disk is mounted over a tiny image's layer. */
 async function copyImages(lab: Lab, host: LabHost, node: TestNode): Promise<void> {
   const launcher = kubeVirtImage('launcher')
   const pack = `ctr images mount --rw ${launcher} /tmp/launcher

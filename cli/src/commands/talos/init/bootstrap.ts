@@ -114,7 +114,7 @@ async function bootstrapEtcd(
   for (const node of controlPlanes) exists ||= await workspace.onNode(node, isEtcdRunning)
 
   if (!exists) {
-    // Always the same node, whatever the order of the addresses, so that it can refuse a repetition.
+    // Always the same node, whatever the order of the addresses, so that it can refuse a repeat.
     const first = controlPlanes.toSorted((a, b) => a.host.localeCompare(b.host))[0]!
     session.progress.note(`${first.host}: bootstrapping etcd`)
     await retry(session, `${first.host} to bootstrap etcd`, () =>
