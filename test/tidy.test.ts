@@ -144,6 +144,8 @@ describe('the rules themselves', () => {
     ['coordinator/src/store/commit/x.ts', '../../testing/index.ts', true],
     ['coordinator/src/store/commit/x.test.ts', '../../testing/index.ts', false],
     ['coordinator/src/server/terms.ts', '../api/index.ts', false],
+    ['coordinator/src/auth/x.ts', '../server/terms.ts', true],
+    ['coordinator/src/main.ts', './server/terms.ts', false],
     ['test/sim/main.ts', '@keelson/coordinator/state', false],
   ]
   it.each(directions)('%s importing %s is wrong: %s', (from, specifier, wrong) => {

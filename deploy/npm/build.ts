@@ -18,7 +18,7 @@ const MODULES: Readonly<Record<string, string>> = {
   fencer: 'coordinator/src/nodes/fencer/main.ts',
   kubernetes: 'kubernetes/src/main.ts',
   'health-probe': 'coordinator/src/server/health-probe.ts',
-  worker: 'coordinator/src/server/placement-worker/worker.ts',
+  worker: 'coordinator/src/placement-worker/worker.ts',
   'etcd-lease-thread': 'coordinator/src/store/etcd/lease-thread.ts',
   'port-thread': 'shared/src/port/port-thread.ts',
   'lmdb-thread': 'coordinator/src/store/lmdb/thread.ts',

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { createLogger } from '@keelson/shared/logging'
 import { createAuthority, createUserToken } from '@keelson/shared/pki'
 import { type Clock, systemClock, systemRng } from '@keelson/shared/runtime'
-import { openDataDirectory, parseInvocation } from '../../coordinator/src/server/config/index.ts'
+import { openDataDirectory, parseInvocation } from '../../coordinator/src/config/index.ts'
 import type { startCoordinator } from '../../coordinator/src/server/coordinator.ts'
 import { openLmdbStore, readAll, type Store } from '../../coordinator/src/store/index.ts'
 

@@ -15,7 +15,7 @@ import {
   createRecorder,
   withInterceptors,
 } from '../../coordinator/src/api/index.ts'
-import { runQueryInline } from '../../coordinator/src/server/placement-worker/index.ts'
+import { runQueryInline } from '../../coordinator/src/placement-worker/index.ts'
 import { openUploads } from '../../coordinator/src/store/uploads/index.ts'
 import type { TestCluster } from './cluster.ts'
 

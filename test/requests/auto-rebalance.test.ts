@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { createAutoRebalanceController } from '../../coordinator/src/controllers/auto-rebalance.ts'
 import type { NodePresence } from '../../coordinator/src/kinds/index.ts'
 import { createSeededRandom } from '../../coordinator/src/placement/seeded-random.ts'
-import { checkGuarantees } from '../../coordinator/src/server/placement-worker/guarantees.ts'
+import { checkGuarantees } from '../../coordinator/src/placement-worker/guarantees.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { vm } from './examples.ts'
 

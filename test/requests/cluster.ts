@@ -13,7 +13,7 @@ import { rpcMethodName } from '../../coordinator/src/api/authorization.ts'
 import { servedMethods } from '../../coordinator/src/api/fixture.ts'
 import { type Term, withIdempotencyKeys } from '../../coordinator/src/api/index.ts'
 import type { ApiOptions } from '../../coordinator/src/api/serve.ts'
-import { runQueryInline } from '../../coordinator/src/server/placement-worker/index.ts'
+import { runQueryInline } from '../../coordinator/src/placement-worker/index.ts'
 import type { StateView } from '../../coordinator/src/state/index.ts'
 import {
   createMemoryDisk,

@@ -38,7 +38,7 @@ function importLines(text: string): string {
 
 /** Modules of the coordinator with the modules each may use; files outside modules may use all. */
 const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
-  'server/config': ['telemetry/audit', 'store'],
+  config: ['telemetry/audit', 'store'],
   state: [],
   store: [],
   placement: ['state'],
@@ -55,9 +55,9 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'nodes/power': ['store/commit', 'kinds'],
   'nodes/forwarding': [],
   'nodes/dispatch': ['store/commit', 'kinds', 'telemetry/metrics-history', 'state'],
-  'store/cluster-backups': ['server/config', 'kinds', 'store', 'store/uploads'],
+  'store/cluster-backups': ['config', 'kinds', 'store', 'store/uploads'],
   controllers: [
-    'server/placement-worker',
+    'placement-worker',
     'store/cluster-backups',
     'store/uploads',
     'store/commit',
@@ -70,10 +70,10 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'telemetry/findings': ['nodes/dispatch', 'kinds', 'state'],
   'telemetry/notifications': ['store/commit', 'kinds', 'state'],
   'telemetry/metrics': ['api', 'telemetry/findings', 'kinds', 'state', 'store'],
-  'server/placement-worker': ['placement', 'state'],
+  'placement-worker': ['placement', 'state'],
   api: [
     'store/cluster-backups',
-    'server/placement-worker',
+    'placement-worker',
     'telemetry/audit',
     'auth/oidc',
     'auth/authority',
@@ -161,10 +161,15 @@ export function wrongDirection({ from, specifier, target }: Import): string | un
     : 'a package is entered by one of its modules'
 }
 
+const ASSEMBLY = /^coordinator\/src\/(server\/|main\.ts$)/
+
 function wrongRelative(from: Source, target: string): string | undefined {
   if (from.workspace !== 'test' && !target.startsWith(`${from.workspace}/src/`))
     return 'a relative import stays in its workspace'
   if (from.kind !== 'product') return undefined
+  if (target.startsWith('coordinator/src/server/') && !ASSEMBLY.test(from.path))
+    return 'server assembles the other modules, so they do not import it'
+
   const module = moduleOf(target)
   if (module === '' || module === from.module) return undefined
   if (module === 'testing') return 'the product does not use the help of its tests'

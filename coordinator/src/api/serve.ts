@@ -21,7 +21,7 @@ import { contractOf } from '@keelson/shared/contract'
 import type { Server } from '@keelson/shared/grpc'
 import type { UserIdentity } from '@keelson/shared/pki'
 import { KINDS, type ProfileLibrary } from '../kinds/index.ts'
-import type { RunPlacementQuery } from '../server/placement-worker/index.ts'
+import type { RunPlacementQuery } from '../placement-worker/index.ts'
 import {
   AGENT_SERVICE,
   type AgentApiOptions,

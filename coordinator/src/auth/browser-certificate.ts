@@ -9,7 +9,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import type { KeyPairPem } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
-import type { RunOptions } from '../server/config/index.ts'
+import type { RunOptions } from '../config/index.ts'
 
 /** The certificate for a server name; undefined selects the cluster's own. */
 export type CertificateSelector = (serverName: string) => KeyPairPem | undefined

@@ -7,7 +7,7 @@ import { type CertificateSource, createCertificateSource } from '@keelson/shared
 import type { Logger } from '@keelson/shared/logging'
 import { issueCoordinatorClient, issueServerCertificate, renewalTime } from '@keelson/shared/pki'
 import type { Clock, Timer } from '@keelson/shared/runtime'
-import type { RunOptions } from '../server/config/index.ts'
+import type { RunOptions } from '../config/index.ts'
 import type { Keyring, LoadedCas } from './authority/index.ts'
 
 const SERVER_CERTIFICATE_VALID_FOR_MS = 30 * 24 * 3600 * 1000

@@ -11,7 +11,7 @@ import {
   surveyLoad,
   whyOnHold,
 } from '../kinds/index.ts'
-import { type RunPlacementQuery, runQueryInline } from '../server/placement-worker/index.ts'
+import { type RunPlacementQuery, runQueryInline } from '../placement-worker/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { MAX_VMS_PLANNED_INLINE } from './failover-nodes.ts'
 import { type VmLoadWindow, withNextSample } from './vm-load-window.ts'

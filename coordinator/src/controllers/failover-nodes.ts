@@ -1,7 +1,7 @@
 /** Controller that assigns failover nodes (standbys) to VMs under an N+1 guarantee. */
 
 import { type Admission, hasStandbys, pendingStandbys } from '../kinds/index.ts'
-import { type RunPlacementQuery, runQueryInline } from '../server/placement-worker/index.ts'
+import { type RunPlacementQuery, runQueryInline } from '../placement-worker/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
 

@@ -2,7 +2,7 @@
  * The scheduler: places VMs and volumes and explains the result. Rules come before preferences.
  * Pure and deterministic.
  */
-export * from './balance/index.ts'
+
 export * from './explain/index.ts'
 export * from './explanation.ts'
 export * from './failover-nodes.ts'
@@ -21,6 +21,7 @@ export {
 } from './place.ts'
 export * from './pod-memory.ts'
 export * from './policy/index.ts'
+export * from './rebalance-plan/index.ts'
 export {
   brokenRules,
   checkRules,

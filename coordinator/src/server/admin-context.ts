@@ -14,14 +14,14 @@ import {
   type LoadedCas,
 } from '../auth/authority/index.ts'
 import { advertisedAddress } from '../auth/server-identity.ts'
-import { createUserTokenCommand } from '../kinds/index.ts'
 import {
   type CliContext,
   createContext,
   readContextToken,
   updateContextAuthority,
   writeContext,
-} from './config/index.ts'
+} from '../config/index.ts'
+import { createUserTokenCommand } from '../kinds/index.ts'
 import type { CoordinatorDeps } from './dependencies.ts'
 import type { LastKnownTerm } from './last-known-state.ts'
 

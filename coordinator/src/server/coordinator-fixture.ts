@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { createLogger } from '@keelson/shared/logging'
 import { type Clock, systemClock, systemRng } from '@keelson/shared/runtime'
 import { parse } from 'yaml'
-import { openDataDirectory, parseInvocation } from './config/index.ts'
+import { openDataDirectory, parseInvocation } from '../config/index.ts'
 import { type Coordinator, startCoordinator } from './coordinator.ts'
 
 /** A directory with coordinators in it. */

@@ -5,7 +5,7 @@
 import type { Logger } from '@keelson/shared/logging'
 import type { StartedPort } from '@keelson/shared/port'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import type { DataDirectory, RunOptions } from './config/index.ts'
+import type { DataDirectory, RunOptions } from '../config/index.ts'
 
 /** The dependencies of a coordinator. */
 export interface CoordinatorDeps {

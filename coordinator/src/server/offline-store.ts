@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from '../config/index.ts'
 import { markRestored } from '../kinds/cluster/recovery/index.ts'
 import { markInterrupted } from '../kinds/index.ts'
 import { RECORD_SCHEMAS, recordKey } from '../state/index.ts'
@@ -24,7 +25,6 @@ import {
   verifyBackup,
   writeBackup,
 } from '../store/index.ts'
-import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from './config/index.ts'
 import { restoreImageFiles } from './restore-images.ts'
 
 /** Holds the schema version of the other records, and is in every cluster backup. */

@@ -14,6 +14,7 @@ import type { Admission } from '../kinds/index.ts'
 import { createDispatcher } from '../nodes/dispatch/index.ts'
 import { startPowerControl } from '../nodes/power/index.ts'
 import { catchUpFleetView, prepareView } from '../placement/index.ts'
+import type { RunPlacementQuery } from '../placement-worker/index.ts'
 import {
   type CaRecord,
   type ClusterState,
@@ -37,7 +38,6 @@ import {
   startAuditLog,
 } from '../telemetry/audit/index.ts'
 import type { MetricsHistory } from '../telemetry/metrics-history/index.ts'
-import type { RunPlacementQuery } from './placement-worker/index.ts'
 
 /** How long things may take. */
 export interface TermLimits {

@@ -9,7 +9,7 @@ import {
   type ObjectiveTerm,
   type PlannedMove,
   planRebalance,
-} from '../../../coordinator/src/placement/rebalance/index.ts'
+} from '../../../coordinator/src/placement/rebalance-search/index.ts'
 import { type GanetiCluster, type GanetiInstance, reservesMemory } from './ganeti.ts'
 import { evacuate } from './keelson-evacuate.ts'
 import { type Loaded, loadCluster, MIB } from './keelson-fleet.ts'

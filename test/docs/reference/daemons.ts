@@ -1,6 +1,6 @@
 /** The daemon flag reference: the output of each daemon's --help. */
 import { HELP as AGENT_HELP } from '@keelson/agent/config'
-import { HELP as COORDINATOR_HELP } from '@keelson/coordinator/server/config'
+import { HELP as COORDINATOR_HELP } from '@keelson/coordinator/config'
 import { HELP as KUBERNETES_HELP } from '@keelson/kubernetes/config'
 import { SIM_HELP } from '../../../agent/src/sim/options.ts'
 import { FENCER_HELP } from '../../../coordinator/src/nodes/fencer/options.ts'

@@ -5,7 +5,7 @@
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { guaranteeCheckCodec, placementPolicyCodec, required } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { type RunPlacementQuery, runQueryInline } from '../../server/placement-worker/index.ts'
+import { type RunPlacementQuery, runQueryInline } from '../../placement-worker/index.ts'
 import type { CurrentTerm } from '../term.ts'
 import { capacityHandlers } from './capacity.ts'
 import { explainHandlers } from './explain.ts'

@@ -12,7 +12,7 @@ import {
 } from '@keelson/shared/model'
 import { withFieldPath } from '../../kinds/index.ts'
 import { checkPolicy } from '../../placement/index.ts'
-import type { RunPlacementQuery } from '../../server/placement-worker/index.ts'
+import type { RunPlacementQuery } from '../../placement-worker/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 import { admitFlavor } from './demand.ts'

@@ -9,7 +9,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { openRepository, type Repository, type ResticSnapshot } from '@keelson/shared/restic'
 import { decodeText } from '@keelson/shared/text'
-import type { TargetOptions } from '../../server/config/index.ts'
+import type { TargetOptions } from '../../config/index.ts'
 import {
   type ClusterBackup,
   completeBackups,

@@ -2,8 +2,8 @@
 import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { LogLevel } from '@keelson/shared/logging'
-import type { EtcdOptions } from '../../store/index.ts'
-import { DEFAULT_RETENTION } from '../../telemetry/audit/index.ts'
+import type { EtcdOptions } from '../store/index.ts'
+import { DEFAULT_RETENTION } from '../telemetry/audit/index.ts'
 import { TARGET_FLAGS, type TargetOptions, targetOptions } from './target-options.ts'
 
 /** What the process was asked to do. */

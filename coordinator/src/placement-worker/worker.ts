@@ -3,7 +3,7 @@
  */
 import { parentPort } from 'node:worker_threads'
 import { assert, KeelsonError } from '@keelson/shared/errors'
-import { createClusterState } from '../../state/index.ts'
+import { createClusterState } from '../state/index.ts'
 import type { WorkerReply, WorkerRequest, WorkerUpdate } from './messages.ts'
 import { runQueryInline } from './queries.ts'
 

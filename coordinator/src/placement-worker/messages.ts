@@ -1,6 +1,6 @@
 /** Messages between the main thread and the placement worker. */
 import type { Code, ErrorOptions } from '@keelson/shared/errors'
-import type { Write } from '../../state/index.ts'
+import type { Write } from '../state/index.ts'
 import type { PlacementQueryName, QueryInput, RevisionedResult } from './queries.ts'
 
 /** Records to apply; the state has that revision after the last one. */

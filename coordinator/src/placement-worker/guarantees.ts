@@ -7,8 +7,8 @@ import {
   fleetView,
   placedRules,
   vmGuarantees,
-} from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+} from '../placement/index.ts'
+import type { StateView } from '../state/index.ts'
 
 /** The guarantees to check. */
 export interface GuaranteeQuery {

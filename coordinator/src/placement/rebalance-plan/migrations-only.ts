@@ -1,7 +1,7 @@
 /** Restricts a rebalance to live migrations of some VMs, each to some nodes. */
 import type { StateView } from '../../state/index.ts'
 import { CPU, type Fleet } from '../fleet/index.ts'
-import type { MoveRules } from '../rebalance/index.ts'
+import type { MoveRules } from '../rebalance-search/index.ts'
 import { fleetView } from '../view/index.ts'
 
 /** By VM name, the nodes to which it may migrate. */

@@ -7,7 +7,7 @@ import {
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { Fleet } from '../fleet/index.ts'
-import type { MoveRules } from '../rebalance/index.ts'
+import type { MoveRules } from '../rebalance-search/index.ts'
 import { type CompiledVm, type CompiledVolume, compileVm, compileVolume } from '../rules/index.ts'
 import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
 import { preferenceLimits } from './preferences.ts'

@@ -6,7 +6,7 @@ import {
   type PlacementFixture,
   vmDemand,
   volumeDemand,
-} from '../../placement/fixture.ts'
+} from '../placement/fixture.ts'
 import {
   createPlacementWorker,
   type PlacementWorker,

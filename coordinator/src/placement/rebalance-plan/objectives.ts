@@ -7,7 +7,7 @@ import {
   loadObjective,
   type Objective,
   SPREAD_OBJECTIVE,
-} from '../rebalance/index.ts'
+} from '../rebalance-search/index.ts'
 import type { FleetView } from '../view/index.ts'
 
 /** CPU usage in millicores, by VM name. */

@@ -11,7 +11,7 @@ import {
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { CPU, type Fleet } from '../fleet/index.ts'
-import { applyMove, type PlannedMove, planRebalance } from '../rebalance/index.ts'
+import { applyMove, type PlannedMove, planRebalance } from '../rebalance-search/index.ts'
 import { type FleetView, fleetView } from '../view/index.ts'
 import {
   limitedToTargets,

@@ -7,7 +7,7 @@ import { addAbortListener, once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { RecordKind, StateView, Write } from '../../state/index.ts'
+import type { RecordKind, StateView, Write } from '../state/index.ts'
 import type { WorkerReply, WorkerRequest } from './messages.ts'
 import { QUERIED_KINDS, type RunPlacementQuery } from './queries.ts'
 

@@ -1,7 +1,7 @@
 /** Plans moves for replicas that violate their placement rules. They precede all other moves. */
 import { COMPLIANT, isDiskful, type Volume } from '@keelson/shared/model'
 import type { Fleet } from '../fleet/index.ts'
-import type { PlannedMove } from '../rebalance/index.ts'
+import type { PlannedMove } from '../rebalance-search/index.ts'
 import type { FleetView } from '../view/index.ts'
 import { brokenVolumeRules } from '../volume-compliance.ts'
 import { createPoolFinder, placedRules } from '../whatif/index.ts'

@@ -18,8 +18,8 @@ import {
   planMoves,
   planStandbys,
   simulateSteps,
-} from '../../placement/index.ts'
-import type { RecordKind, StateView } from '../../state/index.ts'
+} from '../placement/index.ts'
+import type { RecordKind, StateView } from '../state/index.ts'
 import { checkGuarantees, guaranteesBrokenBy } from './guarantees.ts'
 
 /** Each raises what the function behind it raises. */
